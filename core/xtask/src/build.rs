@@ -9,11 +9,17 @@ use crate::{
 
 /// Builds the honey binary with its plugins inside; gives back its path.
 pub(crate) fn build_honey(release: bool) -> Result<PathBuf, Failure> {
+    build_embedded()?;
+    Ok(build_programs(&["honey"], release)?.join("honey"))
+}
+
+/// Builds what the binary has inside: the plugins, and the program for leases.
+pub(crate) fn build_embedded() -> Result<(), Failure> {
     plugins::build(&[]).map_err(|failures| {
         Failure::Holds(failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
     })?;
     lease::build();
-    Ok(build_programs(&["honey"], release)?.join("honey"))
+    Ok(())
 }
 
 /// Builds programs of the workspace; gives back the folder that they are in.

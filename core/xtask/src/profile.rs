@@ -16,6 +16,8 @@ const PULLS: &str = "honey-cluster-tests/gitea";
 
 /// Tests that are run by hand.
 pub(crate) const DRILL: &str = "honey-cluster-tests/drill";
+/// Their programs.
+pub(crate) const DRILL_TESTS: [&str; 3] = ["bare_machines", "flannel", "logs"];
 const BY_HAND: &str = "not tested here, for the minutes that they take: the whole stack with what k3s brings along, flannel, \
                        queries of logs, which need Loki, and three steps of `commands`; CONTRIBUTING.md says how";
 

@@ -1,15 +1,15 @@
 //! `cargo xtask test`: every test, the way CI runs them.
 
+mod compile;
 mod programs;
 
-use std::{process::Command, thread::ScopedJoinHandle};
-
 use crate::{
-    build::build_honey,
-    profile::{self, Profile},
+    build::{build_embedded, build_honey},
+    profile::{self, DRILL, DRILL_TESTS, Profile},
     tidy,
-    workspace::{Failure, cargo, cargo_aside, run, specifications},
+    workspace::{Failure, cargo, run, specifications, target_directory},
 };
+use compile::{Compiled, linting};
 
 /// Run every test.
 #[derive(clap::Args)]
@@ -27,57 +27,59 @@ pub(crate) fn run_verb(arguments: &Arguments) -> Result<(), Failure> {
     let profile = profile::choose(arguments.profile)?;
     profile.install()?;
     let features = profile.features_here();
-    if arguments.package.is_none() {
-        run(cargo(&["fmt", "--all", "--check"]))?;
-        tidy::check()?;
-    }
-    let programs = std::thread::scope(|scope| {
-        // Downloads, mostly: beside Rust's build it takes hardly any time.
+    let compiled = std::thread::scope(|scope| {
+        // Much of it downloads, and so does Rust's build at first.
         let made = scope.spawn(|| profile.make());
-        let built = build_honey(false).and_then(|honey| {
-            let mut programs = programs::build(tests(arguments, &features))?;
-            if arguments.package.is_none() {
-                programs.extend(programs::commands(&honey)?);
-            }
-            Ok(programs)
-        });
-        ended(made, "making the tests' machines")?;
-        built
+        let compiled = match &arguments.package {
+            Some(package) => one_package(package, &features),
+            None => everything(&features),
+        };
+        made.join()
+            .unwrap_or_else(|_| Err(Failure::Holds("making the tests' machines broke off".to_owned())))?;
+        compiled
     })?;
     let specifications = specifications();
     if specifications.is_none() {
         eprintln!("{}", NO_SPECIFICATIONS.replace('\n', " "));
     }
+    let passed = programs::run(compiled.programs, specifications.as_deref());
     if arguments.package.is_some() {
-        return programs::run(programs, specifications.as_deref());
+        return passed;
     }
-    let (passed, lints) = std::thread::scope(|scope| {
-        // Many tests wait. That these compile meanwhile saves minutes.
-        let lints = scope.spawn(|| tidy::lints(cargo_aside));
-        (programs::run(programs, specifications.as_deref()), ended(lints, "looking for lints"))
-    });
-    let mut examples = tests(arguments, &features);
-    examples.arg("--doc");
-    let examples = run(examples);
-    passed.and(examples).and(lints)
+    let examples = run(linting(&["test", "--workspace", "--no-fail-fast", "--doc"], &features));
+    passed.and(examples)?;
+    match compiled.warnings {
+        0 => Ok(()),
+        count => {
+            Err(Failure::Holds(format!("the build had {count} warnings: `cargo xtask tidy` shows them")))
+        }
+    }
 }
 
-/// What work of a thread came to.
-fn ended(work: ScopedJoinHandle<'_, Result<(), Failure>>, name: &str) -> Result<(), Failure> {
-    work.join().unwrap_or_else(|_| Err(Failure::Holds(format!("{name} broke off"))))
+/// Checks the sources and builds all tests, with every lint.
+fn everything(features: &[&str]) -> Result<Compiled, Failure> {
+    run(cargo(&["fmt", "--all", "--check"]))?;
+    tidy::check()?;
+    build_embedded()?;
+    // What is only built: the product without its simulated world, and tests that are run by hand. It comes first, because its
+    // honey takes the place of the whole one.
+    let mut others = linting(&["build", "--workspace", "--no-default-features", "--bin", "honey"], features);
+    others.args(["--features", DRILL]).args(DRILL_TESTS.iter().flat_map(|name| ["--test", name]));
+    let others = compile::run(others)?;
+    let all = ["build", "--workspace", "--lib", "--bins", "--tests", "--examples"];
+    let mut compiled = compile::run(linting(&all, features))?;
+    compiled.programs.extend(programs::commands(&target_directory().join("debug")));
+    compiled.warnings += others.warnings;
+    Ok(compiled)
 }
 
-/// The tests that were asked for.
-fn tests(arguments: &Arguments, features: &[&str]) -> Command {
-    let mut tests = match &arguments.package {
-        Some(package) => cargo(&["test", "--package", package]),
-        None => cargo(&["test", "--workspace", "--no-fail-fast"]),
-    };
-    // All of them, or those of the package.
-    let own = arguments.package.as_ref().map_or_else(String::new, |package| format!("{package}/"));
-    let features = features.iter().filter(|name| name.starts_with(&own));
-    tests.args(features.flat_map(|name| ["--features", name]));
-    tests
+/// Builds honey and the tests of a package.
+fn one_package(package: &str, features: &[&str]) -> Result<Compiled, Failure> {
+    build_honey(false)?;
+    let mut tests = cargo(&["test", "--no-run", "--package", package]);
+    let own = features.iter().filter(|name| name.starts_with(&format!("{package}/")));
+    tests.args(own.flat_map(|name| ["--features", name]));
+    compile::run(tests)
 }
 
 /// Told in one line where nothing can be compared with the vendors' own words.

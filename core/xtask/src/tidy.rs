@@ -41,11 +41,11 @@ pub(crate) fn run_verb() -> Result<(), Failure> {
     check_what_can_be()?;
     run(cargo(&["fmt", "--all", "--check"]))?;
     dependencies()?;
-    lints(cargo)
+    lints()
 }
 
-/// Runs the lints over every target, by [`cargo`] or its like.
-pub(crate) fn lints(cargo: fn(&[&str]) -> Command) -> Result<(), Failure> {
+/// Runs the lints over every target.
+fn lints() -> Result<(), Failure> {
     let features = format!("{},{DRILL}", Profile::Cluster.features().join(","));
     let lints = |targets: &[&str]| {
         let all = ["clippy", "--workspace", "--features", &features];
@@ -176,7 +176,7 @@ fn check_examples(shown: &str, text: &str, problems: &mut Vec<String>) {
         let manifest = std::fs::read_to_string(root().join(krate).join("Cargo.toml")).unwrap_or_default();
         if manifest.lines().any(|line| line == "doctest = false") {
             problems
-                .push(format!("{shown}: nobody runs its example: {krate}/Cargo.toml has `doctest = false`"));
+                .push(format!("{shown}: nobody runs its example: {krate}/Cargo.toml turns `doctest` off"));
         }
     }
 }

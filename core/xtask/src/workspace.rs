@@ -1,7 +1,6 @@
 //! Where things are, and how tools are run.
 
 use std::{
-    ffi::OsString,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
@@ -50,21 +49,7 @@ pub(crate) fn plugins_directory() -> PathBuf {
 
 /// Cargo with the built-in plugins to be embedded.
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
-    with_plugins(Command::new(cargo_itself()), arguments)
-}
-
-/// The same beside other work: it takes what that leaves of the processors, and tells only what is wrong.
-pub(crate) fn cargo_aside(arguments: &[&str]) -> Command {
-    let mut command = Command::new("nice");
-    command.args(["-n", "19"]).arg(cargo_itself()).env("CARGO_TERM_QUIET", "true");
-    with_plugins(command, arguments)
-}
-
-fn cargo_itself() -> OsString {
-    std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
-}
-
-fn with_plugins(mut command: Command, arguments: &[&str]) -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments).current_dir(root()).env("HONEY_EMBED_PLUGINS", plugins_directory());
     command
 }

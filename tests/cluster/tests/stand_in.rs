@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
-use std::{path::Path, process::Command};
+use std::path::Path;
 
 use honey_boxes::TestBox;
 use honey_cluster_tests::{
@@ -17,7 +17,7 @@ use serde_json::Value;
 #[test]
 fn its_own_parts_hold() {
     let module = Path::new(env!("CARGO_MANIFEST_DIR")).join("../k3s");
-    let ran = Command::new("go").args(["test", "./internal/..."]).current_dir(module).output().unwrap();
+    let ran = honey_parts::go("test").arg("./internal/...").current_dir(module).output().unwrap();
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     assert!(ran.status.success(), "{}{}", text(&ran.stdout), text(&ran.stderr));
 }

@@ -181,13 +181,8 @@ fn compile(package: &str, output: &Path) -> Result<(), Failure> {
         "-s -w -X {version}.gitVersion={KUBERNETES} -X {version}.gitMajor=1 -X {version}.gitMinor=34 \
          -X {version}.gitTreeState=clean"
     );
-    let mut command = Command::new("go");
-    command
-        .args(["build", "-trimpath", "-buildvcs=false", "-mod=readonly", "-ldflags", &stamps, "-o"])
-        .arg(output)
-        .arg(package)
-        .current_dir(module())
-        .env("CGO_ENABLED", "0");
+    let mut command = honey_parts::go("build");
+    command.args(["-mod=readonly", "-ldflags", &stamps, "-o"]).arg(output).arg(package).current_dir(module());
     run(command)
 }
 

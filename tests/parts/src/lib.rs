@@ -22,6 +22,7 @@
 
 mod bundled;
 mod gitea;
+mod go;
 mod loki;
 mod postgres;
 mod programs;
@@ -31,6 +32,7 @@ mod server;
 
 pub use bundled::{busybox, coredns, flannel, local_path_provisioner};
 pub use gitea::Gitea;
+pub use go::go;
 pub use loki::Loki;
 pub use postgres::{Pooler, Postgres, query};
 pub use programs::{

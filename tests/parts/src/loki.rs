@@ -8,7 +8,7 @@ use std::{
 use tempfile::TempDir;
 
 use crate::{
-    Failure,
+    Failure, go,
     programs::{answer, build, held},
     server::{Server, free_port},
 };
@@ -88,10 +88,10 @@ fn program() -> Result<PathBuf, Failure> {
     let line = "-dropreplace=github.com/grafana/loki/pkg/push";
     answer(Command::new("go").args(["mod", "edit", line]).arg(&needs))?;
     let draft = folder.join("draft");
-    let mut command = Command::new("go");
-    command.args(["build", "-trimpath", "-mod=mod", "-ldflags", "-s -w"]);
+    let mut command = go("build");
+    command.args(["-mod=mod", "-ldflags", "-s -w"]);
     command.arg(format!("-modfile={}", needs.display())).arg("-o").arg(&draft).arg("./cmd/loki");
-    command.current_dir(sources).env("CGO_ENABLED", "0");
+    command.current_dir(sources);
     build(&mut command, "loki", &module)?;
     std::fs::rename(draft, &program)?;
     Ok(program)

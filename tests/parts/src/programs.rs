@@ -10,7 +10,7 @@ use std::{
 
 use sha2::{Digest as _, Sha256};
 
-use crate::Failure;
+use crate::{Failure, go};
 
 /// Programs that Debian has, and their packages.
 pub const PACKAGES: &[(&str, &str)] =
@@ -292,9 +292,8 @@ impl Own {
             std::fs::write(folder.join(file), text)?;
         }
         let draft = folder.join("draft");
-        let mut command = Command::new("go");
-        command.args(["build", "-trimpath", "-mod=mod", "-ldflags", "-s -w", "-o"]).arg(&draft);
-        command.current_dir(&folder).env("CGO_ENABLED", "0");
+        let mut command = go("build");
+        command.args(["-mod=mod", "-ldflags", "-s -w", "-o"]).arg(&draft).current_dir(&folder);
         build(&mut command, self.name, &format!("tests/parts/{}", self.name))?;
         std::fs::rename(draft, &program)?;
         Ok((program, Cost { name: self.name, took: Some(started.elapsed()) }))
@@ -317,12 +316,9 @@ impl Program {
         }
         let started = Instant::now();
         if !self.unpacked(&folder.join("made")) {
-            let mut command = Command::new(if self.source.contains('/') { "go" } else { "cargo" });
+            let mut command = if self.source.contains('/') { go("install") } else { Command::new("cargo") };
             if self.source.contains('/') {
-                command
-                    .args(["install", "-trimpath", "-tags", self.tags, self.source])
-                    .env("GOBIN", &bin)
-                    .env("CGO_ENABLED", "0");
+                command.args(["-ldflags", "-s -w", "-tags", self.tags, self.source]).env("GOBIN", &bin);
             } else {
                 command
                     .args(["install", "--quiet", "--locked", self.source, "--root"])

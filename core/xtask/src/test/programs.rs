@@ -11,9 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde::Deserialize;
-
-use crate::workspace::{Failure, output, root};
+use crate::workspace::{Failure, root};
 
 /// Those that take longest start first, so that none of them runs on alone at
 /// the end. A name that is missing here only costs time.
@@ -63,59 +61,28 @@ pub(crate) struct Program {
     directory: PathBuf,
 }
 
-/// What cargo says of a thing that it built. Other lines have other reasons.
-#[derive(Deserialize)]
-struct Built {
-    reason: String,
-    manifest_path: Option<PathBuf>,
-    target: Option<Target>,
-    profile: Option<BuiltAs>,
-    executable: Option<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: String,
-}
-
-#[derive(Deserialize)]
-struct BuiltAs {
-    test: bool,
-}
-
-/// Builds the programs of a `cargo test` command and names them.
-pub(crate) fn build(mut tests: Command) -> Result<Vec<Program>, Failure> {
-    tests.args(["--no-run", "--message-format", "json-render-diagnostics"]);
-    let (code, text) = output(tests)?;
-    if code != Some(0) {
-        return Err(Failure::Tool("cargo test --no-run".to_owned()));
+impl Program {
+    /// The program of a test target, by its package's Cargo.toml.
+    pub(crate) fn of(manifest: &Path, target: &str, path: PathBuf) -> Option<Self> {
+        let directory = manifest.parent()?.to_path_buf();
+        let name = format!("{}/{target}", directory.file_name()?.to_string_lossy());
+        Some(Self { name, path, arguments: Vec::new(), directory })
     }
-    Ok(text.lines().filter_map(program).collect())
+
+    /// Package and target.
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
 }
 
-/// Development commands that are tests too, for a honey that is built already.
-pub(crate) fn commands(honey: &Path) -> Result<Vec<Program>, Failure> {
-    let own =
-        std::env::current_exe().map_err(|error| Failure::Start { program: "xtask".to_owned(), error })?;
-    let command = |verb: &str| Program {
+/// Development commands that are tests too, with the programs that are built in a folder.
+pub(crate) fn commands(built: &Path) -> [Program; 2] {
+    ["cases", "demo"].map(|verb| Program {
         name: format!("xtask/{verb}"),
-        path: own.clone(),
-        arguments: vec![verb.into(), "--honey".into(), honey.into()],
+        path: built.join("xtask"),
+        arguments: vec![verb.into(), "--honey".into(), built.join("honey").into()],
         directory: root(),
-    };
-    Ok(["cases", "demo"].map(command).into())
-}
-
-/// The test program of one line of cargo's.
-fn program(line: &str) -> Option<Program> {
-    let built: Built = serde_json::from_str(line).ok()?;
-    if built.reason != "compiler-artifact" || !built.profile?.test {
-        return None;
-    }
-    let directory = built.manifest_path?.parent()?.to_path_buf();
-    let package = directory.file_name()?.to_string_lossy().into_owned();
-    let name = format!("{package}/{}", built.target?.name);
-    Some(Program { name, path: built.executable?, arguments: Vec::new(), directory })
+    })
 }
 
 /// Runs the programs, one more at a time than there are processors. Each one's
@@ -126,7 +93,7 @@ fn program(line: &str) -> Option<Program> {
 /// When a program fails; the others are run all the same.
 pub(crate) fn run(mut programs: Vec<Program>, specifications: Option<&Path>) -> Result<(), Failure> {
     programs.sort_by_key(|program| {
-        let target = program.name.rsplit('/').next().unwrap_or_default();
+        let target = program.name().rsplit('/').next().unwrap_or_default();
         LONGEST_FIRST.iter().position(|name| *name == target).unwrap_or(LONGEST_FIRST.len())
     });
     let lanes = std::thread::available_parallelism().map_or(2, usize::from) + 1;
@@ -198,27 +165,6 @@ fn report(mut ended: Vec<(Duration, String, bool)>) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn cargos_words_name_test_programs_and_nothing_else() {
-        let line = |reason: &str, test: bool| {
-            serde_json::json!({
-                "reason": reason,
-                "manifest_path": "/house/core/plan/Cargo.toml",
-                "target": { "name": "selection" },
-                "profile": { "test": test },
-                "executable": "/house/target/selection-1",
-            })
-            .to_string()
-        };
-        let found = program(&line("compiler-artifact", true)).expect("a test program");
-        assert_eq!(found.name, "plan/selection");
-        assert_eq!(found.directory, Path::new("/house/core/plan"));
-        assert_eq!(program(&line("compiler-artifact", false)), None);
-        assert_eq!(program(&line("compiler-message", true)), None);
-        assert_eq!(program("{\"reason\":\"build-finished\",\"success\":true}"), None);
-        assert_eq!(program("no JSON"), None);
-    }
 
     #[test]
     fn one_failure_is_named_and_fails_the_run() {
