@@ -30,5 +30,9 @@ pub mod scene;
 pub mod team;
 pub mod wiring;
 
+/// As in the binary: the lab copies documents all the time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Why something did not work, in words.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;

@@ -12,10 +12,11 @@ use std::{
 };
 
 use honey_model::Digest;
-use sha2::{Digest as _, Sha256};
 use wasmtime::{Engine, component::Component};
 
-const DIGEST: usize = 32;
+/// What the digest at the head of a file is. Each command checks megabytes of code: on a processor without instructions for
+/// SHA-256, that took a sixth of its time.
+const ALGORITHM: &str = "blake3";
 
 /// A directory of compiled plugins.
 pub(crate) struct Cache {
@@ -30,7 +31,7 @@ impl Cache {
     /// The name says: this artifact, compiled by this runtime with this configuration.
     fn path(&self, engine: &Engine, digest: &Digest) -> PathBuf {
         let mut hasher = DefaultHasher::new();
-        engine.precompile_compatibility_hash().hash(&mut hasher);
+        (engine.precompile_compatibility_hash(), ALGORITHM).hash(&mut hasher);
         let artifact = digest.as_str().trim_start_matches("sha256:");
         self.directory.join(format!("{artifact}-{:016x}.compiled", hasher.finish()))
     }
@@ -45,8 +46,8 @@ impl Cache {
                 }
             })
             .ok()?;
-        let (sum, code) = bytes.split_first_chunk::<DIGEST>()?;
-        if Sha256::digest(code).as_slice() != sum {
+        let (sum, code) = bytes.split_first_chunk::<{ blake3::OUT_LEN }>()?;
+        if blake3::hash(code) != *sum {
             tracing::warn!("{}: damaged; compiling anew", path.display());
             return None;
         }
@@ -71,7 +72,7 @@ impl Cache {
     fn write(&self, path: &Path, code: &[u8]) -> std::io::Result<()> {
         honey_files::private_folder(&self.directory)?;
         check_own(&self.directory.metadata()?)?;
-        honey_files::replace(path, honey_files::PRIVATE, &[&Sha256::digest(code), code].concat())
+        honey_files::replace(path, honey_files::PRIVATE, &[blake3::hash(code).as_bytes(), code].concat())
     }
 }
 

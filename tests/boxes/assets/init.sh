@@ -39,9 +39,8 @@ mount -t tmpfs -o mode=755 tmpfs run
 for area in vm fs kernel; do
     mkdir -p "run/settings/$area"
     (cd "proc/sys/$area" && find . -path ./binfmt_misc -prune -o -type d -print) | (cd "run/settings/$area" && xargs mkdir -p)
-    (cd "proc/sys/$area" && find . -path ./binfmt_misc -prune -o -type f -perm -400 -print) | while read -r file; do
-        cat "proc/sys/$area/$file" >"run/settings/$area/$file" 2>/dev/null || :
-    done
+    (cd "proc/sys/$area" && find . -path ./binfmt_misc -prune -o -type f -perm -400 \
+        -exec cp --parents --no-preserve=mode -t "$OLDPWD/run/settings/$area" {} + 2>/dev/null) || :
 done
 mkdir -p run/live
 mount --bind proc/sys/kernel run/live

@@ -272,6 +272,10 @@ const UUID: &str = "/proc/sys/kernel/random/uuid";
 const ISCSID: &str = "[Service]\nType=simple\nPIDFile=\nExecStart=\n\
                       ExecStart=/bin/sh -c '/sbin/iscsid -f || exec sleep infinity'\n";
 
+/// A cluster is dozens of programs in Go on the same few processors. Each runs as on a machine with one of them, and collects
+/// its garbage half as often.
+const FRUGAL_GO: &str = "[Manager]\nDefaultEnvironment=GOMAXPROCS=1 GOGC=200\n";
+
 /// What differs from box to box.
 fn furnish(root: &Path, run: &Run, number: usize, options: &Options) -> Result<(), Failure> {
     let hostname = options.hostnames.get(number - 1).cloned().unwrap_or_else(|| format!("box-{number}"));
@@ -298,7 +302,10 @@ fn furnish(root: &Path, run: &Run, number: usize, options: &Options) -> Result<(
         // k3s starts one of its own. An empty unit is one that nobody can start.
         write("etc/systemd/system/containerd.service", "", 0o644)?;
     }
-    write("etc/ssh/sshd_config.d/50-box.conf", &format!("Port {}\n", options.ssh_port), 0o644)?;
+    write("etc/systemd/system.conf.d/box.conf", FRUGAL_GO, 0o644)?;
+    // Debian's first choice takes the client a sixth of a second for each connection.
+    let sshd = format!("Port {}\nKexAlgorithms curve25519-sha256\n", options.ssh_port);
+    write("etc/ssh/sshd_config.d/50-box.conf", &sshd, 0o644)?;
     for home in ["root", "home/ubuntu"] {
         write(&format!("{home}/.ssh/authorized_keys"), &key, 0o600)?;
         let folder = root.join(home).join(".ssh");

@@ -43,10 +43,9 @@ impl Mirror {
         let authority = std::fs::read(folder.join("ca.crt")).expect("its authority");
         for one in boxes.iter() {
             one.write("/usr/local/share/ca-certificates/mirror.crt", &authority).expect("the authority");
-            one.must(&format!(
-                "update-ca-certificates >/dev/null 2>&1; echo '{address} get.k3s.io github.com' >>/etc/hosts"
-            ))
-            .expect("the box trusts the mirror");
+            // A box reaches nobody else, and `update-ca-certificates` takes seconds.
+            one.write("/etc/ssl/certs/ca-certificates.crt", &authority).expect("the box trusts the mirror");
+            one.must(&format!("echo '{address} get.k3s.io github.com' >>/etc/hosts")).expect("its names");
         }
         mirror
     }
