@@ -156,7 +156,8 @@ impl Interceptor for Player {
             if due && self.manner != Manner::Insisting {
                 let (mut headers, body) = self.give(&reply.body);
                 for (name, value) in std::mem::take(&mut reply.headers) {
-                    if !headers.iter().any(|(known, _)| *known == name) {
+                    // The length of the lab's own answer would cut the example short.
+                    if name != "content-length" && !headers.iter().any(|(known, _)| *known == name) {
                         headers.push((name, value));
                     }
                 }
