@@ -50,6 +50,12 @@ pub(crate) fn plugins_directory() -> PathBuf {
 /// Cargo with the built-in plugins to be embedded.
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    // What `cargo run` told this program about its package. Build scripts that watch these variables would run again whenever
+    // somebody changes between `cargo xtask` and cargo itself: ring's does, and nearly everything stands on it.
+    let about_xtask = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(about_xtask)) {
+        command.env_remove(name);
+    }
     command.args(arguments).current_dir(root()).env("HONEY_EMBED_PLUGINS", plugins_directory());
     command
 }
