@@ -14,12 +14,14 @@ const GITEA: &str = "honey-parts/gitea";
 /// Tests with clusters that pull from it.
 const PULLS: &str = "honey-cluster-tests/gitea";
 
-/// Tests that are run by hand.
-pub(crate) const DRILL: &str = "honey-cluster-tests/drill";
+/// Features of the tests that only [`Profile::Drill`] plays.
+pub(crate) const DRILL: [&str; 2] = ["honey-cluster-tests/drill", "honey-contract/drill"];
 /// Their programs.
-pub(crate) const DRILL_TESTS: [&str; 3] = ["bare_machines", "flannel", "logs"];
-const BY_HAND: &str = "not tested here, for the minutes that they take: the whole stack with what k3s brings along, flannel, \
-                       queries of logs, which need Loki, and three steps of `commands`; CONTRIBUTING.md says how";
+pub(crate) const DRILL_TESTS: [&str; 6] =
+    ["alerts", "bare_machines", "fault_matrix", "flannel", "logs", "network_policies"];
+const NOT_DRILLED: &str = "left to `cargo xtask test --profile drill`, for the minutes that they take: every fault at every request \
+                           of the plugins, network policies, alerts, queries of logs, flannel, the whole stack with what k3s \
+                           brings along, and three steps of `commands`";
 
 /// Brings a program, or says why this machine does not get it.
 type Bring = fn() -> Result<Cost, honey_parts::Failure>;
@@ -38,6 +40,8 @@ pub(crate) enum Profile {
     Hosts,
     /// Clusters: a real etcd, Kubernetes and pods in boxes. Go beside that.
     Cluster,
+    /// Also what takes too long for every change. The same machine, and only when asked for.
+    Drill,
 }
 
 impl Profile {
@@ -47,30 +51,33 @@ impl Profile {
             Self::Fast => ("fast", "the lab, and a real ssh daemon on loopback"),
             Self::Hosts => ("hosts", "fast, and real machines in namespaces"),
             Self::Cluster => ("cluster", "hosts, and a real etcd, Kubernetes and pods on them"),
+            Self::Drill => ("drill", "cluster, and what takes too long for every change"),
         }
     }
 
     /// Features that its tests stand behind.
-    pub(crate) fn features(self) -> &'static [&'static str] {
-        match self {
-            Self::Fast => &[],
-            Self::Hosts => &["honey-boxes/hosts", "honey-tests/hosts"],
-            Self::Cluster => &[
-                "honey-boxes/hosts",
-                "honey-tests/hosts",
-                "honey-cluster-tests/cluster",
-                TRAEFIK,
-                "honey-parts/real",
-                GITEA,
-                PULLS,
-                "honey-tests/real",
-            ],
-        }
+    pub(crate) fn features(self) -> Vec<&'static str> {
+        let added = |profile: Self| -> &'static [&'static str] {
+            match profile {
+                Self::Fast => &[],
+                Self::Hosts => &["honey-boxes/hosts", "honey-tests/hosts"],
+                Self::Cluster => &[
+                    "honey-cluster-tests/cluster",
+                    TRAEFIK,
+                    "honey-parts/real",
+                    GITEA,
+                    PULLS,
+                    "honey-tests/real",
+                ],
+                Self::Drill => &DRILL,
+            }
+        };
+        Self::all().filter(|profile| *profile <= self).flat_map(added).copied().collect()
     }
 
-    /// The same without what this machine cannot test. Names in one line what that is, and why; and what is only run by hand.
+    /// The same without what this machine cannot test. Names in one line what that is, and why; and what is left to the drill.
     pub(crate) fn features_here(self) -> Vec<&'static str> {
-        let mut features = self.features().to_vec();
+        let mut features = self.features();
         for (theirs, tests, bring) in WITH_RARE_PROGRAMS {
             if !features.iter().any(|one| theirs.contains(one)) {
                 continue;
@@ -85,8 +92,8 @@ impl Profile {
                 }
             }
         }
-        if self == Self::Cluster {
-            eprintln!("{BY_HAND}");
+        if self < Self::Drill {
+            eprintln!("{NOT_DRILLED}");
         }
         features
     }
@@ -96,7 +103,7 @@ impl Profile {
         match self {
             Self::Fast => None,
             Self::Hosts => honey_boxes::machine::cannot().or_else(setup::cannot_install_for_boxes),
-            Self::Cluster => Self::Hosts.cannot().or_else(control_plane::cannot),
+            Self::Cluster | Self::Drill => Self::Hosts.cannot().or_else(control_plane::cannot),
         }
     }
 
@@ -142,13 +149,13 @@ impl Profile {
     }
 }
 
-/// The profile that was asked for, or the fullest that this machine can run;
+/// The profile that was asked for, or the fullest that this machine can run short of the drill;
 /// says which, and why not a fuller one.
 pub(crate) fn choose(asked: Option<Profile>) -> Result<Profile, Failure> {
     let mut why_not = Vec::new();
     for profile in Profile::all() {
         let (name, what) = profile.describe();
-        if asked.is_some_and(|asked| asked != profile) {
+        if asked.map_or(profile == Profile::Drill, |asked| asked != profile) {
             continue;
         }
         match profile.cannot() {

@@ -14,7 +14,7 @@ use compile::{Compiled, linting};
 /// Run every test.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// What the machine must be able to do; by default the fullest that it can.
+    /// What the machine must be able to do; by default the fullest that it can, short of the drill.
     #[arg(long)]
     profile: Option<Profile>,
     /// Only the tests of this package.
@@ -61,10 +61,10 @@ fn everything(features: &[&str]) -> Result<Compiled, Failure> {
     run(cargo(&["fmt", "--all", "--check"]))?;
     tidy::check()?;
     build_embedded()?;
-    // What is only built: the product without its simulated world, and tests that are run by hand. It comes first, because its
+    // What is only built: the product without its simulated world, and the tests of the drill. It comes first, because its
     // honey takes the place of the whole one.
     let mut others = linting(&["build", "--workspace", "--no-default-features", "--bin", "honey"], features);
-    others.args(["--features", DRILL]).args(DRILL_TESTS.iter().flat_map(|name| ["--test", name]));
+    others.args(["--features", &DRILL.join(",")]).args(DRILL_TESTS.iter().flat_map(|name| ["--test", name]));
     let others = compile::run(others)?;
     let all = ["build", "--workspace", "--lib", "--bins", "--tests", "--examples"];
     let mut compiled = compile::run(linting(&all, features))?;

@@ -12,7 +12,7 @@ use std::process::Command;
 
 use crate::{
     arrows,
-    profile::{DRILL, Profile},
+    profile::Profile,
     setup,
     workspace::{Failure, cargo, root, run},
 };
@@ -46,7 +46,7 @@ pub(crate) fn run_verb() -> Result<(), Failure> {
 
 /// Runs the lints over every target.
 fn lints() -> Result<(), Failure> {
-    let features = format!("{},{DRILL}", Profile::Cluster.features().join(","));
+    let features = Profile::Drill.features().join(",");
     let lints = |targets: &[&str]| {
         let all = ["clippy", "--workspace", "--features", &features];
         run(cargo(&[&all, targets, &["--", "-D", "warnings"]].concat()))

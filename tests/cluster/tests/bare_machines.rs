@@ -2,7 +2,7 @@
 //! by local-path-provisioner, names by `CoreDNS`, its sites through Traefik, its metrics in `VictoriaMetrics`. Then another
 //! version, and the one before it, while a client asks for a page.
 //!
-//! Go needs some minutes for what k3s brings along, so this is run by hand, with the feature `drill`. Not played here are the
+//! Go needs some minutes for what k3s brings along, so this is left to the profile `drill`. Not played here are the
 //! Helm controller and the load balancer of k3s, and kube-state-metrics and Alloy, which are not to be had.
 //!
 //! | File | What it does |

@@ -1,7 +1,7 @@
 //! Pods of two machines in a private network, and the tunnel between them: flannel as k3s has it, with the settings that
 //! honey gives k3s and through the firewalls that honey sets up.
 //!
-//! Go needs a minute or two for flannel, so this is run by hand, with the feature `drill`.
+//! Go needs a minute or two for flannel, so this is left to the profile `drill`.
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 

@@ -1,7 +1,7 @@
 //! What is known of the stack's logs: a real Loki answers each query of the stack's dashboards from lines that have the
 //! labels which the stack's own settings give them. Alloy, which collects them in a cluster, is not played.
 //!
-//! Go needs some minutes for Loki, so this is run by hand, with the feature `drill`.
+//! Go needs some minutes for Loki, so this is left to the profile `drill`.
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 

@@ -1,4 +1,4 @@
-//! What k3s has built in or brings along as pods. Go builds it in some minutes, so only tests that are run by hand do.
+//! What k3s has built in or brings along as pods. Go builds it in some minutes, so only the drill does.
 
 use std::{path::PathBuf, process::Command};
 

@@ -167,13 +167,12 @@ impl fmt::Display for Cost {
 }
 
 /// Gets what Debian has not, once, and says what each program cost. Several at once wait for each other. Traefik and Gitea
-/// are not among them: not every machine gets these. Nor is Loki, which takes minutes.
+/// are not among them: not every machine gets these. Nor is what only the drill needs: its tests get that themselves.
 ///
 /// # Errors
 /// Where a program can neither be had ready made nor be built.
 pub fn ensure() -> Result<Vec<Cost>, Failure> {
-    let others =
-        [&GATEWAY, &GOOSE, &KUBE_ROUTER, &HELM, &KUSTOMIZE].into_iter().chain(&METRICS).chain(&ALERTING);
+    let others = [&GATEWAY, &GOOSE, &HELM, &KUSTOMIZE].into_iter().chain(&METRICS);
     let all = others.map(Program::have).chain([&MAILER, &SITE].into_iter().map(Own::have));
     all.map(|had| had.map(|(_, cost)| cost)).collect()
 }
