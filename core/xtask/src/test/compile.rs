@@ -1,16 +1,12 @@
 //! Builds the tests and finds the lints in one go. Clippy is a compiler too: asked by itself, it would read every crate and
 //! all that they depend on a second time.
 
-use std::{
-    io::{BufRead as _, BufReader},
-    path::PathBuf,
-    process::{Command, Stdio},
-};
+use std::{path::PathBuf, process::Command};
 
 use serde::Deserialize;
 
 use super::programs::Program;
-use crate::workspace::{Failure, cargo};
+use crate::workspace::{Failure, cargo, output};
 
 /// What a build came to.
 #[derive(Debug, Default)]
@@ -58,17 +54,13 @@ pub(super) fn linting(arguments: &[&str], features: &[&str]) -> Command {
 /// # Errors
 /// When something does not compile. Warnings are only counted.
 pub(super) fn run(mut build: Command) -> Result<Compiled, Failure> {
-    let start = |error| Failure::Start { program: "cargo".to_owned(), error };
-    build.args(["--message-format", "json"]).stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut child = build.spawn().map_err(start)?;
+    build.args(["--message-format", "json"]);
+    let (code, text) = output(build)?;
     let mut compiled = Compiled::default();
-    for line in child.stdout.take().into_iter().flat_map(|output| BufReader::new(output).lines()) {
-        compiled.read(&line.map_err(start)?);
+    for line in text.lines() {
+        compiled.read(line);
     }
-    match child.wait().map_err(start)?.success() {
-        true => Ok(compiled),
-        false => Err(Failure::Holds("the tests do not compile".to_owned())),
-    }
+    if code == Some(0) { Ok(compiled) } else { Err(Failure::Holds("the tests do not compile".to_owned())) }
 }
 
 impl Compiled {
@@ -108,7 +100,7 @@ mod tests {
         }
         compiled.read("{\"reason\":\"build-finished\",\"success\":true}");
         compiled.read("no JSON");
-        let names: Vec<&str> = compiled.programs.iter().map(Program::name).collect();
+        let names: Vec<&str> = compiled.programs.iter().map(|program| program.name.as_str()).collect();
         assert_eq!((names, compiled.warnings), (vec!["plan/selection"], 0));
     }
 

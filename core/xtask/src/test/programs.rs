@@ -56,7 +56,7 @@ const LIMITS: &[(&str, u64)] = &[("explorer/whole", 60)];
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Program {
     /// Package and target, for the reader.
-    name: String,
+    pub(super) name: String,
     path: PathBuf,
     arguments: Vec<OsString>,
     /// The folder of its package, where cargo would start it.
@@ -69,11 +69,6 @@ impl Program {
         let directory = manifest.parent()?.to_path_buf();
         let name = format!("{}/{target}", directory.file_name()?.to_string_lossy());
         Some(Self { name, path, arguments: Vec::new(), directory })
-    }
-
-    /// Package and target.
-    pub(crate) fn name(&self) -> &str {
-        &self.name
     }
 }
 
@@ -95,7 +90,7 @@ pub(crate) fn commands(built: &Path) -> [Program; 2] {
 /// When a program fails; the others are run all the same.
 pub(crate) fn run(mut programs: Vec<Program>, specifications: Option<&Path>) -> Result<(), Failure> {
     programs.sort_by_key(|program| {
-        let target = program.name().rsplit('/').next().unwrap_or_default();
+        let target = program.name.rsplit('/').next().unwrap_or_default();
         LONGEST_FIRST.iter().position(|name| *name == target).unwrap_or(LONGEST_FIRST.len())
     });
     let lanes = std::thread::available_parallelism().map_or(2, usize::from) + 1;
