@@ -78,7 +78,13 @@ impl Story {
             let nth = u32::try_from(random.between(1, CHANGES)).unwrap();
             (nth, one(&random, &deliveries))
         };
-        let names = [None, Some(Effect::CutBefore), Some(Effect::CutAfter), Some(Effect::status(500))];
+        let names = [
+            None,
+            Some(Effect::CutBefore),
+            Some(Effect::CutAfter),
+            Some(Effect::DeliveredTwice),
+            Some(Effect::status(500)),
+        ];
         let others = [
             Meanwhile::Nothing,
             Meanwhile::AppliesClone,
