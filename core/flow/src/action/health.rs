@@ -7,9 +7,10 @@
 //! | `outside` | the same names at the servers' public addresses |
 //! | `metrics` | that metrics of the cluster arrive in their store |
 //! | `addresses` | what the operator names under `[verify]` |
+//! | `standby` | the same of a standby, for a rehearsal |
 //! | `after_change` | what an apply, a rollback and a cutover end with |
 //!
-//! `honey status` asks for all but the first and the last.
+//! `honey status` asks for all but the first and the last two.
 
 mod addresses;
 mod after_change;
@@ -17,6 +18,7 @@ mod expected;
 mod metrics;
 mod names;
 mod outside;
+mod standby;
 
 use std::time::Duration;
 
@@ -29,6 +31,7 @@ use tokio::time::timeout;
 
 pub(super) use after_change::healthy_for;
 pub use after_change::{Changed, settled};
+pub(super) use standby::declared;
 
 use super::rehearsal::steps::{self, Found, context, text};
 use crate::{

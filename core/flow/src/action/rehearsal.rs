@@ -1,8 +1,8 @@
 //! `honey rehearse`: the move to a standby, tried on the standby as it is, without the names and without the source.
 //!
 //! What a move does before anything is moved is done: workloads that were scaled down are started, everything is
-//! checked that a cutover checks, and each node is asked for the public names. Singletons stay at rest: nothing here
-//! turns the cluster's guard or its record of who is active, and both would refuse one.
+//! checked that a cutover checks, and each node is asked for the public names and for the pages of `[verify]`. Singletons
+//! stay at rest: nothing here turns the cluster's guard or its record of who is active, and both would refuse one.
 
 pub(super) mod steps;
 
@@ -12,7 +12,7 @@ use honey_model::{Diagnostic, Fault, FaultClass, codes, text::visible};
 use honey_ports::{Event, store::HistoryEntry};
 use serde::Serialize;
 
-use super::{apply, cutover::source, history};
+use super::{apply, cutover::source, health, history};
 use crate::{FlowError, Session, phase::pages};
 
 /// How rehearsals are called in the project's history.
@@ -32,13 +32,16 @@ pub enum RehearsalStep {
     Fences,
     /// Each node answers under each public name.
     Pages,
+    /// The checks under `[verify]` hold, as far as a standby can be asked.
+    Checks,
     /// The singletons are at rest, as before.
     Rest,
 }
 
 impl RehearsalStep {
     /// In the order in which they are tried.
-    const ALL: [Self; 6] = [Self::Start, Self::Ready, Self::Preflight, Self::Fences, Self::Pages, Self::Rest];
+    const ALL: [Self; 7] =
+        [Self::Start, Self::Ready, Self::Preflight, Self::Fences, Self::Pages, Self::Checks, Self::Rest];
 
     /// Its name.
     pub fn name(self) -> &'static str {
@@ -48,6 +51,7 @@ impl RehearsalStep {
             Self::Preflight => "preflight",
             Self::Fences => "fences",
             Self::Pages => "pages",
+            Self::Checks => "checks",
             Self::Rest => "rest",
         }
     }
@@ -120,6 +124,7 @@ async fn locked(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
             RehearsalStep::Preflight => steps::preflight(session, to, &mut warnings).await,
             RehearsalStep::Fences => steps::fences(session, &state, &from, to).await,
             RehearsalStep::Pages => pages::served(session, &state, to).await,
+            RehearsalStep::Checks => Box::pin(health::declared(session, &state, to)).await,
             RehearsalStep::Rest => steps::rest(session, &state, to, &role).await,
         };
         if session.cancel.is_canceled() {
@@ -130,7 +135,7 @@ async fn locked(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
         let holds = found.is_ok();
         let detail = found.unwrap_or_else(|problem| problem);
         steps.push(Tried { step, holds, detail, seconds: began.elapsed().as_secs_f64() });
-        if step == RehearsalStep::Pages && steps.iter().all(|tried| tried.holds) {
+        if step == RehearsalStep::Checks && steps.iter().all(|tried| tried.holds) {
             recovery_seconds = Some(started.elapsed().as_secs_f64());
         }
     }

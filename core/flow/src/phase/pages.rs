@@ -14,8 +14,9 @@ use super::servers::{Server, nodes};
 use crate::{Session, objects};
 
 /// How long the pages may take to be served where a pod was just started.
-const PATIENCE: Duration = Duration::from_mins(2);
-const POLL: Duration = Duration::from_secs(1);
+pub(crate) const PATIENCE: Duration = Duration::from_mins(2);
+/// How long it is until they are asked for again.
+pub(crate) const POLL: Duration = Duration::from_secs(1);
 
 /// A page, as one machine served it last.
 #[derive(Clone, Debug)]
@@ -131,6 +132,17 @@ pub(crate) async fn ask(
     let all = machines.iter().map(|server| on(session, instance, server, &pages, patience));
     let served = futures::future::try_join_all(all).await?.concat();
     Ok(Asked { names: pages.len(), nodes: machines.len(), leads: lead_anywhere(state, instance), served })
+}
+
+/// Asks every node for one page, once.
+///
+/// # Errors
+/// Why a machine could not be asked.
+pub(crate) async fn once(session: &Session, instance: &str, page: &Page) -> Result<Vec<Served>, String> {
+    let machines = nodes(session, instance).await.map_err(|error| error.to_string())?;
+    let pages = std::slice::from_ref(page);
+    let all = machines.iter().map(|server| on(session, instance, server, pages, Duration::ZERO));
+    Ok(futures::future::try_join_all(all).await?.concat())
 }
 
 async fn on(

@@ -5,6 +5,7 @@ use honey_flow::action::{
     cutover::{self, OutOfStep},
     rehearsal::{Rehearsal, RehearsalStep, rehearse},
 };
+use honey_ports::probe::{HttpAnswer, HttpQuery};
 use serde_json::json;
 
 use crate::support::{assert_all_is_at, has_only, process, serve_name};
@@ -91,4 +92,36 @@ async fn a_standby_whose_api_would_take_a_worker_is_no_standby() {
     shop.cluster("south").put(&honey_rules::guard::objects([], true)[0]);
     let (holds, why) = tried(&to_south(&shop).await, RehearsalStep::Fences);
     assert!(!holds && why.contains("would take a singleton"), "{why}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_declared_checks_are_asked_of_the_standby_and_the_others_are_named() {
+    const PAGE: &str = "http://www.shop.example/health";
+    let mut shop = Shop::new(1);
+    serve_name(&shop, "south", &json!([]));
+    shop.config.verify = serde_json::from_value(json!({
+        "http": [{ "url": PAGE, "status": 200, "contains": "well" }, { "url": "https://status.example/" }],
+        "tcp": [{ "address": "smtp.example:587" }],
+    }))
+    .unwrap();
+    let answer = |body: &str| HttpAnswer { status: 200, body: body.to_owned(), certificate: None };
+    // Production is well all the time.
+    shop.world.probe.serve(PAGE, answer("all well"));
+    let (holds, detail) = tried(&to_south(&shop).await, RehearsalStep::Checks);
+    assert!(holds && detail.ends_with(&format!("the text of {PAGE}")), "no server lets it in: {detail}");
+
+    let query = HttpQuery { url: PAGE.to_owned(), token: None, at: Some("192.0.2.21".parse().unwrap()) };
+    shop.world.probe.serve_to(&query, answer("no database"));
+    let (holds, why) = tried(&to_south(&shop).await, RehearsalStep::Checks);
+    assert!(!holds && why.contains("without `well`"), "{why}");
+
+    shop.world.probe.serve_to(&query, answer("all well"));
+    let (holds, detail) = tried(&to_south(&shop).await, RehearsalStep::Checks);
+    let others = "cannot be asked of a standby: https://status.example/, smtp.example:587";
+    assert!(holds && detail.starts_with("1 of 3") && detail.ends_with(others), "{detail}");
+
+    shop.host("south", 1).serves(302);
+    let rehearsal = to_south(&shop).await;
+    assert!(tried(&rehearsal, RehearsalStep::Pages).0, "the name is served");
+    assert_eq!(tried(&rehearsal, RehearsalStep::Checks), (false, format!("south/node-1: {PAGE}: HTTP 302")));
 }

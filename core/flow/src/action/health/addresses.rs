@@ -25,7 +25,8 @@ pub(super) async fn checks(session: &Session) -> Vec<Check> {
     pages.into_iter().chain(ports).collect()
 }
 
-fn judge(wanted: &HttpCheck, answer: &HttpAnswer, now: i64) -> Check {
+/// Whether an answer is the one that is wanted.
+pub(super) fn judge(wanted: &HttpCheck, answer: &HttpAnswer, now: i64) -> Check {
     let fits = match wanted.status {
         Some(status) => answer.status == status,
         None => (200..400).contains(&answer.status),

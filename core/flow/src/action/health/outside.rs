@@ -108,7 +108,7 @@ async fn in_reach(session: &Session, servers: &[Server]) -> bool {
     futures::future::join_all(asked).await.iter().any(Result::is_ok)
 }
 
-fn public_address(machine: &Machine) -> Option<IpAddr> {
+pub(super) fn public_address(machine: &Machine) -> Option<IpAddr> {
     let all = [&machine.ipv4, &machine.ipv6].into_iter().flatten();
     all.filter(|address| !is_inner(address)).find_map(|address| address.parse().ok())
 }

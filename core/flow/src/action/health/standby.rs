@@ -1,0 +1,154 @@
+//! What the operator names under `[verify]`, asked of a standby: the pages of public names, on its nodes, wherever the names
+//! lead. Anything else would be answered by production, or by somebody else.
+
+use std::net::IpAddr;
+
+use futures::future::join_all;
+use honey_config::schema::{HttpCheck, Verify, WebAccess};
+use honey_model::{
+    Outcome, State,
+    text::{listed, visible},
+};
+use honey_ports::probe::{HttpAnswer, HttpQuery};
+use honey_reach::{clock::now_seconds, wait::pause};
+use honey_rules::pages::Page;
+use tokio::time::Instant;
+
+use super::{addresses::judge, outside::public_address};
+use crate::{
+    Session,
+    action::rehearsal::steps::{Found, context, text},
+    phase::{
+        pages::{self, PATIENCE, POLL, Served},
+        servers::servers,
+    },
+};
+
+/// Checks that one message names.
+const NAMED: usize = 3;
+
+/// Asks until those hold that can be asked of a standby, two minutes at most, and names the others. Changes nothing.
+///
+/// # Errors
+/// The first one that does not hold, or why nobody could be asked.
+pub(in crate::action) async fn declared(session: &Session, state: &State, standby: &str) -> Found {
+    let Verify { http, tcp, .. } = &session.config.verify;
+    if http.is_empty() && tcp.is_empty() {
+        return Ok("none is declared under [verify]".to_owned());
+    }
+    let public = if pages::lead_anywhere(state, standby) {
+        pages::public(session, state, standby)
+    } else {
+        Vec::new()
+    };
+    let is_proxied = session.config.dns.as_ref().is_some_and(|dns| dns.proxied);
+    let (mut asked, mut left) = (Vec::new(), Vec::new());
+    for wanted in http {
+        match page_of(&wanted.url, &public, is_proxied) {
+            Some(page) => asked.push((wanted, page)),
+            None => left.push(visible(&wanted.url, 100)),
+        }
+    }
+    left.extend(tcp.iter().map(|wanted| visible(&wanted.address, 100)));
+    let started = Instant::now();
+    let unread = loop {
+        let all = asked.iter().map(|(wanted, page)| holds(session, standby, wanted, page));
+        match join_all(all).await.into_iter().collect::<Result<Vec<_>, String>>() {
+            Ok(unread) => break unread,
+            Err(why) if started.elapsed() >= PATIENCE => return Err(why),
+            Err(_) => {}
+        }
+        let context = context(session, standby);
+        pause(&context, "waiting until the checks hold", POLL).await.map_err(|fault| text(&fault))?;
+    };
+    left.extend(unread.into_iter().flatten());
+    let found = format!("{} of {} were asked, and hold", asked.len(), http.len() + tcp.len());
+    if left.is_empty() {
+        return Ok(found);
+    }
+    Ok(format!("{found}; cannot be asked of a standby: {}", listed(&left, NAMED)))
+}
+
+/// What a node is asked for when a visitor asks for `url`; none where that is no page of a `public` name, or has a port of its
+/// own. An edge may ask without TLS what visitors ask with it.
+fn page_of(url: &str, public: &[Page], is_proxied: bool) -> Option<Page> {
+    let (scheme, rest) = url.split_once("://")?;
+    let rest = rest.split('#').next()?;
+    let (host, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    let known = public.iter().find(|page| page.host.eq_ignore_ascii_case(host))?;
+    let secure = scheme.eq_ignore_ascii_case("https") && (known.secure || !is_proxied);
+    let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
+    // A machine is asked for nothing else.
+    let is_plain = path.bytes().all(|byte| byte.is_ascii_graphic());
+    is_plain.then(|| Page { host: known.host.clone(), path, secure, is_declared: true })
+}
+
+/// Each node tells the status that it serves. The text is read from outside: where no server lets this machine in, what is
+/// left unchecked is given back.
+async fn holds(
+    session: &Session,
+    standby: &str,
+    wanted: &HttpCheck,
+    page: &Page,
+) -> Result<Option<String>, String> {
+    let url = visible(&wanted.url, 100);
+    let by_status = HttpCheck { contains: None, ..wanted.clone() };
+    for Served { node, answer, .. } in pages::once(session, standby, page).await? {
+        let status = answer.status.ok_or_else(|| format!("{node}: {url}: nobody answers"))?;
+        let answer = HttpAnswer { status, ..HttpAnswer::default() };
+        if judge(&by_status, &answer, now_seconds()).outcome == Outcome::Failed {
+            return Err(format!("{node}: {url}: HTTP {status}"));
+        }
+    }
+    if wanted.contains.is_none() {
+        return Ok(None);
+    }
+    let answers = from_outside(session, standby, page).await?;
+    for (address, answer) in &answers {
+        let check = judge(wanted, answer, now_seconds());
+        if check.outcome == Outcome::Failed {
+            return Err(format!("{standby} ({address}): {url}: {}", check.text));
+        }
+    }
+    Ok(answers.is_empty().then(|| format!("the text of {url}")))
+}
+
+/// What those servers answer at their public addresses that take a connection from this machine.
+async fn from_outside(
+    session: &Session,
+    standby: &str,
+    page: &Page,
+) -> Result<Vec<(IpAddr, HttpAnswer)>, String> {
+    if !session.config.verify.outside || session.config.cluster.firewall.web == WebAccess::Edge {
+        return Ok(Vec::new());
+    }
+    let servers = servers(session, standby).await.map_err(|error| error.to_string())?;
+    let scheme = if page.secure { "https" } else { "http" };
+    let url = format!("{scheme}://{}{}", page.host, page.path);
+    let addresses = servers.iter().filter_map(|server| public_address(&server.machine));
+    let queries: Vec<HttpQuery> =
+        addresses.map(|address| HttpQuery { url: url.clone(), token: None, at: Some(address) }).collect();
+    let answers = join_all(queries.iter().map(|query| session.ports.probe.ask(query))).await;
+    Ok(queries.iter().zip(answers).filter_map(|(query, answer)| query.at.zip(answer.ok())).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Page, page_of};
+
+    #[test]
+    fn only_a_page_of_a_public_name_is_asked_and_as_it_reaches_the_nodes() {
+        let host = "www.shop.example".to_owned();
+        let public = [Page { host, path: "/".to_owned(), secure: false, is_declared: false }];
+        for (url, is_proxied, expected) in [
+            ("https://WWW.shop.example/health?deep#top", false, Some((true, "/health?deep"))),
+            ("https://www.shop.example/health", true, Some((false, "/health"))),
+            ("http://www.shop.example?deep", false, Some((false, "/?deep"))),
+            ("https://www.shop.example:8443/", false, None),
+            ("https://status.example/www.shop.example", false, None),
+        ] {
+            let page = page_of(url, &public, is_proxied);
+            assert_eq!(page.as_ref().map(|page| (page.secure, page.path.as_str())), expected, "{url}");
+        }
+    }
+}
