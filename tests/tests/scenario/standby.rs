@@ -33,6 +33,7 @@ fn a_cutover_refuses_a_standby_that_is_older_than_the_configuration() {
     scene.honey(&["cutover", "--to", "ovh", "--plan-only"]).ends(1);
     let readiness = scene.honey(&["readiness"]).ends(1);
     assert!(readiness.stdout.contains("✗ ovh: target is in step"), "{}", readiness.seen());
+    assert!(readiness.stdout.contains("standby ovh: not ready ("), "{}", readiness.seen());
     // Whoever has to go on can.
     let warned = scene.honey(&["cutover", "--to", "ovh", "--plan-only", "--out-of-step"]).done();
     assert!(warned.stderr.contains("HNY0829"), "{}", warned.seen());
@@ -111,6 +112,7 @@ fn people_hear_of_a_standby_that_is_not_ready_any_more_and_that_is_again() {
         unheard.contains("✓ ovh: target is in step") && unheard.contains("✗ ovh: notification"),
         "{unheard}"
     );
+    assert!(unheard.contains("standby ovh: ready to take over ("), "{unheard}");
 
     let chat = Chat::open(&scene);
     let heard = || chat.messages();

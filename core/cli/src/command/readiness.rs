@@ -2,11 +2,15 @@
 
 use clap::Args;
 use honey_flow::action::{
-    notification::{watch, watch_within, webhook},
+    notification::{NOTIFICATION, watch, watch_within, webhook},
     readiness::{chosen, of},
 };
-use honey_model::{Check, SecretName};
-use honey_ui::view::{apply::Show, doctor::Page};
+use honey_model::{Check, Outcome, SecretName};
+use honey_ui::view::{
+    apply::Show,
+    doctor::Page,
+    readiness::{Readiness, Score},
+};
 
 use crate::{
     context::Context,
@@ -48,13 +52,24 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             (Some(webhook), Some(own)) => watch_within(&wired.session, webhook, own).await?,
             _ => each(wired, arguments, webhook.as_ref()).await?,
         };
-        let named = |(name, checks): (String, Vec<Check>)| {
-            checks
-                .into_iter()
-                .map(move |check| Check { subject: format!("{name}: {}", check.subject), ..check })
-        };
-        context.checked(Page::new(found.into_iter().flat_map(named).collect()), Exit::Failed)
+        let shown = shown(context, found);
+        context.output.show(|theme| shown.human(theme), &shown)?;
+        Ok(if shown.page.outcome == Outcome::Failed { Exit::Failed } else { Exit::Done })
     })
+}
+
+/// Without the warnings that are acknowledged.
+fn shown(context: &Context, found: Vec<(String, Vec<Check>)>) -> Readiness {
+    let (mut all, mut standbys) = (Vec::new(), Vec::new());
+    for (name, checks) in found {
+        let mut checks = Page::new(checks).without(|code| context.output.is_acknowledged(code)).checks;
+        let named = |check: &Check| Check { subject: format!("{name}: {}", check.subject), ..check.clone() };
+        all.extend(checks.iter().map(named));
+        // Whether people could be told says nothing of the standby.
+        checks.retain(|check| check.subject != NOTIFICATION);
+        standbys.push(Score::of(&name, &checks));
+    }
+    Readiness { page: Page::new(all), standbys }
 }
 
 /// Every standby that is meant, with all its checks.

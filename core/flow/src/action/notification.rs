@@ -21,7 +21,7 @@ const READINESS: &str = "readiness";
 /// The same of what clusters find by their schedule: they see less, and must not contradict whoever sees all.
 const SCHEDULED: &str = "scheduled readiness";
 /// What is said of a message, beside the checks.
-const NOTIFICATION: &str = "notification";
+pub const NOTIFICATION: &str = "notification";
 /// After so long it is said again that a standby is not ready.
 const AGAIN: Duration = Duration::from_hours(24);
 /// Tries of one message, and how long they may take together.

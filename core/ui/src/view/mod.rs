@@ -14,6 +14,7 @@ pub mod node;
 pub mod offers;
 pub mod plan;
 pub mod plugins;
+pub mod readiness;
 pub mod rehearsal;
 pub mod role;
 pub mod secrets;
