@@ -28,6 +28,7 @@ pub(crate) mod sessions;
 mod sources;
 mod told;
 pub(crate) mod undefined;
+pub(crate) mod unguarded;
 pub(crate) mod unmade;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -218,6 +219,8 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     if !lost.is_empty() {
         return Err(FlowError::Diagnostics(lost));
     }
+    diagnostics
+        .extend(unguarded::warning(&session.config).filter(|_| objects.iter().any(|one| one.singleton)));
     know_singletons(session, &objects).await;
     let objects = StackObjects { phases, secrets_phase, objects, homes, components, hidden };
     Ok(Rendered { objects: Some(objects), kept, diagnostics })

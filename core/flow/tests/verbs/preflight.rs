@@ -344,3 +344,13 @@ async fn a_zone_on_another_account_is_found_before_anything_stops() {
     assert!(!holds && detail.contains("no zone `shop.example`") && detail.contains("account"), "{detail}");
     assert_all_is_at(&shop, "north");
 }
+
+#[tokio::test(start_paused = true)]
+async fn clusters_that_cannot_have_a_guard_get_a_warning_and_no_tick() {
+    let mut shop = Shop::new(1);
+    assert_eq!(warning(&score(&shop).await, "HNY0883"), None);
+    shop.config.cluster.k3s.version = "v1.29.9+k3s1".to_owned();
+    let old = score(&shop).await;
+    assert!(old.is_clean() && warning(&old, "HNY0883").is_some(), "{old:#?}");
+    assert!(old.findings.iter().all(|one| one.check != "both refuse a second singleton"), "{old:#?}");
+}

@@ -3,7 +3,6 @@
 
 use honey_lowering::guard_address;
 use honey_model::{Active, Diagnostic, Fault, FaultClass, State, codes};
-use honey_rules::guard;
 
 use super::{
     CUTOVER_VERSION, CutoverPlan, Source, alive,
@@ -24,6 +23,7 @@ use super::{
 use crate::{
     FlowError, Session,
     phase::{fence::power_control, lease, secrets::check_plugins},
+    stack::unguarded,
 };
 
 /// Checks source and target, and plans the cutover. Changes nothing. The plan may be run only where the scorecard is
@@ -221,7 +221,10 @@ async fn check_roles(session: &Session, state: &State, plan: &CutoverPlan, score
     if !singletons.is_empty() {
         let both: &[&str] = if plan.source == Source::Silent { &[to] } else { &[from, to] };
         // The target's opens in a failover, whether it is there or not.
-        score.weigh("both refuse a second singleton", guarded(session, state, both).into(), plan.source);
+        match unguarded::warning(&session.config) {
+            Some(warning) => score.warnings.push(warning),
+            None => score.weigh("both refuse a second singleton", guarded(state, both).into(), plan.source),
+        }
     }
     if plan.source == Source::Answers {
         score.add("both have the same singletons", same_singletons(state, from, to));
@@ -251,13 +254,7 @@ fn left_to_others(from: &str, to: &str) -> Diagnostic {
 }
 
 /// By the policy that the last apply left there.
-fn guarded(session: &Session, state: &State, both: &[&str]) -> Result<String, String> {
-    let release = &session.config.cluster.k3s.version;
-    if !guard::is_known_to(release) {
-        return Ok(format!(
-            "k3s {release} has no admission policies: only honey keeps a second one from starting"
-        ));
-    }
+fn guarded(state: &State, both: &[&str]) -> Result<String, String> {
     match both.iter().find(|instance| !state.resources.contains_key(&guard_address(instance))) {
         Some(open) => {
             Err(format!("the cluster of `{open}` has no guard; `honey apply --provider {open}` installs it"))

@@ -1,0 +1,20 @@
+//! Clusters whose release of k3s cannot have the guard ([`honey_rules::guard`]). Pure.
+
+use honey_config::Config;
+use honey_model::{Diagnostic, codes, text::visible};
+use honey_rules::guard;
+
+/// What whoever has singletons is told; none where the release has the guard.
+pub(crate) fn warning(config: &Config) -> Option<Diagnostic> {
+    let release = &config.cluster.k3s.version;
+    if guard::is_known_to(release) {
+        return None;
+    }
+    let text = format!(
+        "k3s {} has no admission policies, so no cluster has a guard: kubectl or an autoscaler can start a second singleton",
+        visible(release, 40)
+    );
+    let help =
+        "raise the release to 1.30 or later, one minor release at a time: an apply then installs the guard";
+    Some(Diagnostic::warning(codes::NO_GUARD, text).with_help(help).at("cluster.k3s.version"))
+}
