@@ -43,6 +43,13 @@ impl Stray {
         format!("{} of {} leads to {}", self.record_type, self.name, values.join(", "))
     }
 
+    /// Whether it has one of these addresses, as its value or as a hint.
+    pub(crate) fn leads_to(&self, addresses: &[IpAddr]) -> bool {
+        let hints = self.values.iter().flat_map(|value| service_binding::hints(value));
+        let mut all = self.values.iter().cloned().chain(hints);
+        all.any(|text| text.parse::<IpAddr>().is_ok_and(|address| addresses.contains(&address)))
+    }
+
     /// As a finding.
     pub(crate) fn diagnostic(&self) -> Diagnostic {
         let text = format!("{}, and nothing in the configuration manages it", self.describe());

@@ -354,3 +354,22 @@ async fn clusters_that_cannot_have_a_guard_get_a_warning_and_no_tick() {
     assert!(old.is_clean() && warning(&old, "HNY0883").is_some(), "{old:#?}");
     assert!(old.findings.iter().all(|one| one.check != "both refuse a second singleton"), "{old:#?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_record_of_another_type_that_leads_to_the_source_is_refused() {
+    let check = "no record stays with the source";
+    for (record_type, value) in [("AAAA", "2001:db8:0::11"), ("HTTPS", "1 . ipv4hint=192.0.2.11")] {
+        let shop = Shop::new(1);
+        let outputs = json!({ "id": "north-node-1", "ipv4": "192.0.2.11", "ipv6": "2001:db8::11" });
+        let mut state = shop.world.store.state();
+        state.resources.get_mut(&Address::of(&["north", "machine", "node-1"])).unwrap().outputs = outputs;
+        shop.world.store.set_state(state);
+        shop.names.set_record("www.shop.example", "AAAA", &["2001:db8::9"]);
+        let (_, other) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
+        assert!(other.is_clean(), "another host may be meant: {other:#?}");
+        shop.names.set_record("www.shop.example", record_type, &[value]);
+        let (holds, detail) = found(&shop, check).await;
+        assert!(!holds && detail.starts_with(record_type), "{detail}");
+        assert!(score(&shop).await.is_clean(), "whoever has to go on can");
+    }
+}

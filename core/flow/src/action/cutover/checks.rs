@@ -1,5 +1,7 @@
 //! What is checked before anything moves, one function each: what was found where it holds, else why it does not.
 
+use std::net::IpAddr;
+
 use honey_cluster_ops::{ending::left, migration};
 use honey_lowering::{kubeconfig_address, spec::is_k3s};
 use honey_model::{
@@ -10,7 +12,7 @@ use honey_ports::cluster::{Cluster, Readiness};
 use honey_rules::migration::versions;
 use serde_json::Value;
 
-use super::{CutoverPlan, Singleton, Source, effect::unplanned};
+use super::{CutoverPlan, Singleton, Source, effect::unplanned, names::addresses};
 use crate::{
     Session,
     action::{status::workload, unfinished::ending},
@@ -45,15 +47,31 @@ pub(super) async fn left_unfinished(session: &Session) -> Option<String> {
     Some(format!("the run `{run}` was not finished; {}", ending(store, &run).await.describe()))
 }
 
-/// Records that stay where they are when the names move.
-pub(super) async fn elsewhere(session: &Session, dns: &honey_config::schema::Dns) -> Vec<Diagnostic> {
-    match strays::ask(session, dns).await {
-        Ok(strays) => strays.iter().map(strays::Stray::diagnostic).collect(),
+/// Records that stay where they are when the names move; and why the move would be half done, where one of them leads to
+/// the source. Any other host may be meant.
+pub(super) async fn elsewhere(
+    session: &Session,
+    state: &State,
+    from: &str,
+    dns: &honey_config::schema::Dns,
+) -> (Vec<Diagnostic>, Option<String>) {
+    let strays = match strays::ask(session, dns).await {
+        Ok(strays) => strays,
         Err(fault) => {
             let text = format!("whether other records lead elsewhere could not be asked: {fault}");
-            vec![Diagnostic::warning(codes::UNMANAGED_RECORD, text).at("dns.names")]
+            return (vec![Diagnostic::warning(codes::UNMANAGED_RECORD, text).at("dns.names")], None);
         }
-    }
+    };
+    let source = ["ipv4", "ipv6"].into_iter().flat_map(|field| addresses(state, from, field));
+    let source: Vec<IpAddr> = source.filter_map(|address| address.parse().ok()).collect();
+    let stays = strays.iter().find(|stray| stray.leads_to(&source)).map(|stray| {
+        format!(
+            "{}, and would go on leading visitors to `{from}`; delete it at the DNS vendor, or move all the same with \
+             `--out-of-step`",
+            stray.describe()
+        )
+    });
+    (strays.iter().map(strays::Stray::diagnostic).collect(), stays)
 }
 
 /// An error where none is ready: then nothing can be moved there, whatever the source does.

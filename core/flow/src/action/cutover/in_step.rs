@@ -15,7 +15,7 @@ use super::{
     needs::NEEDS,
     preflight::{prepare, prepare_failover},
     same_secrets::same_secrets,
-    scorecard::{NODES, WORKLOADS},
+    scorecard::{NODES, RECORDS, WORKLOADS},
     subject::source,
     visitors::{self, Visit},
 };
@@ -63,7 +63,7 @@ pub async fn preflight(
         futures::try_join!(prepare(session, to), found, alike, visit)?;
     if out_of_step == OutOfStep::Warns {
         // A standby may be smaller or lack a node, and still be better than where production is.
-        for check in [ROOM, NEEDS, NODES, WORKLOADS] {
+        for check in [ROOM, NEEDS, NODES, WORKLOADS, RECORDS] {
             score.waive(check);
         }
     }

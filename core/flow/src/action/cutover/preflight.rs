@@ -7,7 +7,7 @@ use honey_model::{Active, Diagnostic, Fault, FaultClass, State, codes};
 use super::{
     CUTOVER_VERSION, CutoverPlan, Source, alive,
     checks::{
-        alone, at_rest, can_be_asked, can_end, elsewhere, known, left_unfinished, migrations,
+        Judged, alone, at_rest, can_be_asked, can_end, elsewhere, known, left_unfinished, migrations,
         moves_names_alone, nodes, same_images, workloads,
     },
     fitness::{Fitness, fitness},
@@ -16,7 +16,7 @@ use super::{
     needs::{NEEDS, needs},
     queue,
     same_singletons::{not_started, same_singletons},
-    scorecard::{MIGRATIONS, NODES, Scorecard, WORKLOADS},
+    scorecard::{MIGRATIONS, NODES, RECORDS, Scorecard, WORKLOADS},
     subject::{singletons, source},
     volumes,
 };
@@ -180,7 +180,11 @@ async fn check_target(
         score.warnings.push(left_to_operator(from, &addresses(state, to, "ipv4")));
     }
     if let Some(config) = session.config.dns.as_ref().filter(|_| dns.is_some()) {
-        score.warnings.extend(elsewhere(session, config).await);
+        let (warnings, stays) = elsewhere(session, state, from, config).await;
+        score.warnings.extend(warnings);
+        if let Some(why) = stays {
+            score.weigh(RECORDS, Judged::Fails(why), plan.source);
+        }
     }
     not_stopped(session)?;
     Ok((CutoverPlan { dns, ..plan }, score))

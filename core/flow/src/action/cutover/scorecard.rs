@@ -10,6 +10,8 @@ pub(crate) const MIGRATIONS: &str = "source's migrations have ended";
 /// Whether nothing of the target is down.
 pub(super) const NODES: &str = "target's nodes are ready";
 pub(super) const WORKLOADS: &str = "target's workloads are ready";
+/// Whether no record of another type leads to the source.
+pub(super) const RECORDS: &str = "no record stays with the source";
 
 /// One thing that was checked.
 #[derive(Clone, Debug, Serialize)]
