@@ -373,3 +373,25 @@ async fn a_record_of_another_type_that_leads_to_the_source_is_refused() {
         assert!(score(&shop).await.is_clean(), "whoever has to go on can");
     }
 }
+
+/// Its worker would not start, and that would show after the point of no return.
+#[tokio::test(start_paused = true)]
+async fn an_image_that_neither_the_target_nor_its_registry_has_is_refused() {
+    let mut shop = Shop::new(1);
+    let registry = json!({ "images": { "host": "registry.example", "plugin": "names" } });
+    shop.config.registries = serde_json::from_value(registry).unwrap();
+    change_pods(&shop, "worker", "image", &json!("registry.example/worker:1"));
+    let south = shop.cluster("south");
+    let mut node = south.object(&named("Node", "node-1")).unwrap();
+    node["status"]["images"] = json!([{ "names": ["registry.example/shop:1"] }]);
+    south.put(&node);
+    shop.names.add_image("registry.example/worker:1", &["linux/amd64"]);
+    let (_, there) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
+    assert!(there.is_clean(), "it can be pulled: {there:#?}");
+
+    let deleted = Fault::new(FaultClass::NotFound, "fake::no-image", "there is no such image");
+    shop.world.script.before("plugin names", "resolve-image", ANY).always().fail(deleted);
+    let (holds, detail) = found(&shop, "target can pull the singletons' images").await;
+    assert!(!holds && detail.contains("registry.example/worker:1"), "{detail}");
+    assert!(score(&shop).await.is_clean(), "whoever has to go on can");
+}

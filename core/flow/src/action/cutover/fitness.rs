@@ -17,22 +17,25 @@ use honey_rules::{
     room::{Starting, without_room},
 };
 use serde_json::Value;
+use tokio::time::timeout;
 
 use super::{CutoverPlan, Singleton, Source, checks::Judged};
-use crate::{FlowError, Session, phase::servers::nodes};
+use crate::{FlowError, Session, image::resolve::gone, phase::servers::nodes};
 
-/// How long a machine may take to tell its time.
+/// How long a machine may take to tell its time, and a registry whether it has an image.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 const SCALER: (&str, &str) = ("autoscaling/v2", "HorizontalPodAutoscaler");
 /// Whether the pods that come find a place.
 pub(super) const ROOM: &str = "target has room";
+/// Whether their images are on its nodes, or can be pulled.
+pub(super) const IMAGES: &str = "target can pull the singletons' images";
 /// Names that one message has.
 const NAMED: usize = 3;
 
 /// What was found out about a target.
 pub(super) struct Fitness {
     /// Each check with what came of it.
-    pub(super) checks: [(&'static str, Judged); 3],
+    pub(super) checks: Vec<(&'static str, Judged)>,
     /// Worth knowing.
     pub(super) warnings: Vec<Diagnostic>,
 }
@@ -49,7 +52,8 @@ struct Place {
     of_source: Vec<Value>,
 }
 
-/// Asks the target's cluster and machines, and the source's cluster for its autoscalers. Changes nothing.
+/// Asks the target's cluster and machines, and the source's cluster for its autoscalers; registries for images that no
+/// node has. Changes nothing.
 pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan) -> Fitness {
     let (etcd, clocks, place) =
         futures::join!(etcd(session, &plan.to), clocks(session, &plan.to), observe(session, plan));
@@ -57,7 +61,12 @@ pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan
         Ok(place) => (room(place, state, plan), images(place, plan)),
         Err(fault) => (Judged::Unknown(fault.to_string()), Vec::new()),
     };
-    let checks = [("target's etcd works", etcd), ("target's clocks are right", clocks), (ROOM, room)];
+    let mut checks = vec![("target's etcd works", etcd), ("target's clocks are right", clocks), (ROOM, room)];
+    // A failover would only warn, and waits for no registry.
+    if let (Ok(place), Source::Answers) = (&place, plan.source) {
+        checks
+            .extend(Box::pin(lost_image(session, place, plan)).await.map(|why| (IMAGES, Judged::Fails(why))));
+    }
     Fitness { checks, warnings }
 }
 
@@ -195,4 +204,22 @@ fn images(place: &Place, plan: &CutoverPlan) -> Vec<Diagnostic> {
         Some(Diagnostic { severity: Severity::Note, ..warning })
     };
     plan.started().filter_map(finding).collect()
+}
+
+/// Why a singleton would never start: no node has its image, and its registry says that it has none either. That would show
+/// only after the point of no return. A registry that cannot be asked says nothing.
+async fn lost_image(session: &Session, place: &Place, plan: &CutoverPlan) -> Option<String> {
+    let mut missing = Vec::new();
+    for (one, _) in plan.started() {
+        if let Pulled::NotYet(image) = pulled(&one.target, &place.nodes, &place.pods) {
+            missing.push(image);
+        }
+    }
+    let asked: Vec<&str> = missing.iter().map(String::as_str).collect();
+    let lost = timeout(ANSWER_LIMIT, gone(session, asked)).await.ok()?;
+    let (image, to) = (visible(lost.first()?, 200), &plan.to);
+    Some(format!(
+        "no node of `{to}` has {image}, and it is gone from its registry; push it again, or deploy another one with `honey \
+         apply` and `honey sync --to {to}`"
+    ))
 }

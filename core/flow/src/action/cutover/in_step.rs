@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::{
     CutoverPlan, Scorecard, Source,
     checks::{Judged, same_schema},
-    fitness::ROOM,
+    fitness::{IMAGES, ROOM},
     leading::PATIENCE,
     needs::NEEDS,
     preflight::{prepare, prepare_failover},
@@ -63,7 +63,7 @@ pub async fn preflight(
         futures::try_join!(prepare(session, to), found, alike, visit)?;
     if out_of_step == OutOfStep::Warns {
         // A standby may be smaller or lack a node, and still be better than where production is.
-        for check in [ROOM, NEEDS, NODES, WORKLOADS, RECORDS] {
+        for check in [ROOM, IMAGES, NEEDS, NODES, WORKLOADS, RECORDS] {
             score.waive(check);
         }
     }
