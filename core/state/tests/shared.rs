@@ -56,6 +56,16 @@ async fn a_state_with_an_unfinished_run_stays_and_nobody_can_begin_anew_beside_i
 }
 
 #[tokio::test]
+async fn a_home_of_a_newer_format_is_neither_used_nor_begun_anew() {
+    let objects = Arc::new(InMemory::new());
+    let mark = PutPayload::from(br#"{"format":2}"#.to_vec());
+    objects.put_opts(&Place::from("home.json"), mark, PutOptions::default()).await.unwrap();
+    let home = Shared::on(objects, "memory");
+    assert_eq!(home.begin().await.unwrap_err().code, "HNY0701");
+    assert_eq!(home.check().await.unwrap_err().code, "HNY0701", "its mark is as it was");
+}
+
+#[tokio::test]
 async fn a_move_that_is_repeated_brings_nothing_old_back() {
     let place = tempfile::tempdir().unwrap();
     let (store, vault) = folder(place.path()).await;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use honey_cluster_ops::guard;
 use honey_fakes::{ANY, Call, Shop, context, for_good, passing};
 use honey_flow::{
     FlowError,
@@ -420,4 +421,16 @@ async fn what_is_left_of_two_instances_is_not_to_be_built_anew() {
     let Err(FlowError::Diagnostics(found)) = refused else { panic!("there is nothing to move") };
     let help = found[0].help.as_deref().unwrap_or_default();
     assert!(found[0].code == "HNY0810" && help.contains("honey state recover --active south"), "{found:?}");
+}
+
+/// As an API server that has not read its policies again: what has to be refused is taken.
+#[tokio::test(start_paused = true)]
+async fn a_guard_that_is_closed_and_not_in_force_is_not_relied_on() {
+    let shop = Shop::new(1);
+    let passed = Fault::new(FaultClass::Invalid, "fake::webhook", "it got past the guard, to a webhook");
+    shop.world.script.before("cluster north", "dry-run", ANY).always().fail(passed);
+    let (call, north) = (context(&["north", "guard"]), shop.cluster("north"));
+    assert_eq!(guard::turn(&call, &north, false, 2).await.unwrap_err().code, "HNY0881");
+    shop.world.script.clear();
+    guard::turn(&call, &north, false, 2).await.unwrap();
 }

@@ -395,3 +395,28 @@ async fn an_image_that_neither_the_target_nor_its_registry_has_is_refused() {
     assert!(!holds && detail.contains("registry.example/worker:1"), "{detail}");
     assert!(score(&shop).await.is_clean(), "whoever has to go on can");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_target_that_runs_another_image_is_refused() {
+    let shop = Shop::new(1);
+    let check = "both run the same images";
+    assert_eq!(found(&shop, check).await, (true, "2 workloads".to_owned()));
+    let mut state = shop.world.store.state();
+    let api = state.resources.get_mut(&Address::of(&["south", "kube", "shop", "Deployment", "api"])).unwrap();
+    api.attributes["object"]["spec"]["template"]["spec"]["containers"][0]["image"] =
+        json!("registry.example/shop:0");
+    shop.world.store.set_state(state);
+    let (holds, detail) = found(&shop, check).await;
+    assert!(!holds && detail.starts_with("Deployment/api differ; `honey sync --to south`"), "{detail}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn there_is_no_cutover_to_a_target_that_lacks_a_singleton() {
+    let shop = Shop::new(1);
+    let mut state = shop.world.store.state();
+    state.resources.remove(&Address::of(&["south", "kube", "shop", "Deployment", "worker"])).unwrap();
+    shop.world.store.set_state(state);
+    let refused = cutover::prepare(&process(&shop.world, &shop.config), "south").await;
+    assert_eq!(code(refused), "HNY0814");
+    assert_all_is_at(&shop, "north");
+}

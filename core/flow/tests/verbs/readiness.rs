@@ -13,7 +13,8 @@ use honey_flow::{
     },
     revision,
 };
-use honey_model::{Address, Outcome, Secret, StandbyReadiness};
+use honey_lowering::start_fence_sets;
+use honey_model::{Address, Check, Outcome, Secret, StandbyReadiness};
 use honey_plan::Action;
 use honey_ports::cluster::ObjectName;
 use serde_json::json;
@@ -84,6 +85,55 @@ async fn a_standby_that_no_cutover_could_be_planned_to_is_a_finding_and_no_error
     assert_eq!(checks.len(), 1, "{checks:?}");
     assert_eq!(checks[0].outcome, Outcome::Failed);
     assert_eq!(checks[0].text, "`south` has no Deployment worker");
+}
+
+/// One line of `honey readiness`.
+async fn line(shop: &Shop, subject: &str) -> Check {
+    let session = process(&shop.world, &shop.config);
+    let checks = Box::pin(of(&session, "south")).await.unwrap();
+    checks.into_iter().find(|check| check.subject == subject).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_is_told_who_switches_a_dead_instance_off() {
+    let mut shop = Shop::new(1);
+    let subject = "the active instance dies";
+    let by_vendor = line(&shop, subject).await;
+    assert!(by_vendor.outcome == Outcome::Ok && by_vendor.text.contains("its vendor"), "{by_vendor:?}");
+    // A plugin without power control.
+    "names".clone_into(&mut shop.config.instances.get_mut("north").unwrap().plugin);
+    let by_hand = line(&shop, subject).await;
+    assert_eq!(by_hand.outcome, Outcome::Warning, "{by_hand:?}");
+    assert!(by_hand.help.unwrap().contains("--confirm-off north"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_is_told_whether_machines_that_come_back_ask_first() {
+    let shop = Shop::new(1);
+    let subject = "its machines are switched on again";
+    let open = line(&shop, subject).await;
+    assert!(open.outcome == Outcome::Warning && open.text.contains("a second time"), "{open:?}");
+    let mut state = shop.world.store.state();
+    for (address, _) in start_fence_sets("north") {
+        let mut record = state.resources[&Address::of(&["dns", "www"])].clone();
+        record.attributes["name"] = json!("fence.shop.example");
+        state.resources.insert(address, record);
+    }
+    shop.world.store.set_state(state);
+    assert_eq!(line(&shop, subject).await.outcome, Outcome::Ok);
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_is_told_whether_somebody_else_could_finish_a_cutover() {
+    let mut shop = Shop::new(1);
+    let alone = line(&shop, "this computer dies").await;
+    assert_eq!((alone.outcome, alone.code.as_deref()), (Outcome::Warning, Some("HNY0719")));
+    shop.config.state = serde_json::from_value(json!({
+        "bucket": { "name": "acme", "access-key": "key", "secret-key": "key" },
+        "keys": { "recipients": ["age1clusters"], "own": "own" },
+    }))
+    .unwrap();
+    assert_eq!(line(&shop, "this computer dies").await.outcome, Outcome::Ok);
 }
 
 /// What each message says of the standby, after the schedule ran in these clusters.
