@@ -344,3 +344,79 @@ async fn a_zone_on_another_account_is_found_before_anything_stops() {
     assert!(!holds && detail.contains("no zone `shop.example`") && detail.contains("account"), "{detail}");
     assert_all_is_at(&shop, "north");
 }
+
+#[tokio::test(start_paused = true)]
+async fn clusters_that_cannot_have_a_guard_get_a_warning_and_no_tick() {
+    let mut shop = Shop::new(1);
+    assert_eq!(warning(&score(&shop).await, "HNY0883"), None);
+    shop.config.cluster.k3s.version = "v1.29.9+k3s1".to_owned();
+    let old = score(&shop).await;
+    assert!(old.is_clean() && warning(&old, "HNY0883").is_some(), "{old:#?}");
+    assert!(old.findings.iter().all(|one| one.check != "both refuse a second singleton"), "{old:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_record_of_another_type_that_leads_to_the_source_is_refused() {
+    let check = "no record stays with the source";
+    for (record_type, value) in [("AAAA", "2001:db8:0::11"), ("HTTPS", "1 . ipv4hint=192.0.2.11")] {
+        let shop = Shop::new(1);
+        let outputs = json!({ "id": "north-node-1", "ipv4": "192.0.2.11", "ipv6": "2001:db8::11" });
+        let mut state = shop.world.store.state();
+        state.resources.get_mut(&Address::of(&["north", "machine", "node-1"])).unwrap().outputs = outputs;
+        shop.world.store.set_state(state);
+        shop.names.set_record("www.shop.example", "AAAA", &["2001:db8::9"]);
+        let (_, other) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
+        assert!(other.is_clean(), "another host may be meant: {other:#?}");
+        shop.names.set_record("www.shop.example", record_type, &[value]);
+        let (holds, detail) = found(&shop, check).await;
+        assert!(!holds && detail.starts_with(record_type), "{detail}");
+        assert!(score(&shop).await.is_clean(), "whoever has to go on can");
+    }
+}
+
+/// Its worker would not start, and that would show after the point of no return.
+#[tokio::test(start_paused = true)]
+async fn an_image_that_neither_the_target_nor_its_registry_has_is_refused() {
+    let mut shop = Shop::new(1);
+    let registry = json!({ "images": { "host": "registry.example", "plugin": "names" } });
+    shop.config.registries = serde_json::from_value(registry).unwrap();
+    change_pods(&shop, "worker", "image", &json!("registry.example/worker:1"));
+    let south = shop.cluster("south");
+    let mut node = south.object(&named("Node", "node-1")).unwrap();
+    node["status"]["images"] = json!([{ "names": ["registry.example/shop:1"] }]);
+    south.put(&node);
+    shop.names.add_image("registry.example/worker:1", &["linux/amd64"]);
+    let (_, there) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
+    assert!(there.is_clean(), "it can be pulled: {there:#?}");
+
+    let deleted = Fault::new(FaultClass::NotFound, "fake::no-image", "there is no such image");
+    shop.world.script.before("plugin names", "resolve-image", ANY).always().fail(deleted);
+    let (holds, detail) = found(&shop, "target can pull the singletons' images").await;
+    assert!(!holds && detail.contains("registry.example/worker:1"), "{detail}");
+    assert!(score(&shop).await.is_clean(), "whoever has to go on can");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_target_that_runs_another_image_is_refused() {
+    let shop = Shop::new(1);
+    let check = "both run the same images";
+    assert_eq!(found(&shop, check).await, (true, "2 workloads".to_owned()));
+    let mut state = shop.world.store.state();
+    let api = state.resources.get_mut(&Address::of(&["south", "kube", "shop", "Deployment", "api"])).unwrap();
+    api.attributes["object"]["spec"]["template"]["spec"]["containers"][0]["image"] =
+        json!("registry.example/shop:0");
+    shop.world.store.set_state(state);
+    let (holds, detail) = found(&shop, check).await;
+    assert!(!holds && detail.starts_with("Deployment/api differ; `honey sync --to south`"), "{detail}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn there_is_no_cutover_to_a_target_that_lacks_a_singleton() {
+    let shop = Shop::new(1);
+    let mut state = shop.world.store.state();
+    state.resources.remove(&Address::of(&["south", "kube", "shop", "Deployment", "worker"])).unwrap();
+    shop.world.store.set_state(state);
+    let refused = cutover::prepare(&process(&shop.world, &shop.config), "south").await;
+    assert_eq!(code(refused), "HNY0814");
+    assert_all_is_at(&shop, "north");
+}

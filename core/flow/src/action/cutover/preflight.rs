@@ -3,12 +3,11 @@
 
 use honey_lowering::guard_address;
 use honey_model::{Active, Diagnostic, Fault, FaultClass, State, codes};
-use honey_rules::guard;
 
 use super::{
     CUTOVER_VERSION, CutoverPlan, Source, alive,
     checks::{
-        alone, at_rest, can_be_asked, can_end, elsewhere, known, left_unfinished, migrations,
+        Judged, alone, at_rest, can_be_asked, can_end, elsewhere, known, left_unfinished, migrations,
         moves_names_alone, nodes, same_images, workloads,
     },
     fitness::{Fitness, fitness},
@@ -17,13 +16,14 @@ use super::{
     needs::{NEEDS, needs},
     queue,
     same_singletons::{not_started, same_singletons},
-    scorecard::{MIGRATIONS, NODES, Scorecard, WORKLOADS},
+    scorecard::{MIGRATIONS, NODES, RECORDS, Scorecard, WORKLOADS},
     subject::{singletons, source},
     volumes,
 };
 use crate::{
     FlowError, Session,
     phase::{fence::power_control, lease, secrets::check_plugins},
+    stack::unguarded,
 };
 
 /// Checks source and target, and plans the cutover. Changes nothing. The plan may be run only where the scorecard is
@@ -180,7 +180,11 @@ async fn check_target(
         score.warnings.push(left_to_operator(from, &addresses(state, to, "ipv4")));
     }
     if let Some(config) = session.config.dns.as_ref().filter(|_| dns.is_some()) {
-        score.warnings.extend(elsewhere(session, config).await);
+        let (warnings, stays) = elsewhere(session, state, from, config).await;
+        score.warnings.extend(warnings);
+        if let Some(why) = stays {
+            score.weigh(RECORDS, Judged::Fails(why), plan.source);
+        }
     }
     not_stopped(session)?;
     Ok((CutoverPlan { dns, ..plan }, score))
@@ -221,7 +225,10 @@ async fn check_roles(session: &Session, state: &State, plan: &CutoverPlan, score
     if !singletons.is_empty() {
         let both: &[&str] = if plan.source == Source::Silent { &[to] } else { &[from, to] };
         // The target's opens in a failover, whether it is there or not.
-        score.weigh("both refuse a second singleton", guarded(session, state, both).into(), plan.source);
+        match unguarded::warning(&session.config) {
+            Some(warning) => score.warnings.push(warning),
+            None => score.weigh("both refuse a second singleton", guarded(state, both).into(), plan.source),
+        }
     }
     if plan.source == Source::Answers {
         score.add("both have the same singletons", same_singletons(state, from, to));
@@ -251,13 +258,7 @@ fn left_to_others(from: &str, to: &str) -> Diagnostic {
 }
 
 /// By the policy that the last apply left there.
-fn guarded(session: &Session, state: &State, both: &[&str]) -> Result<String, String> {
-    let release = &session.config.cluster.k3s.version;
-    if !guard::is_known_to(release) {
-        return Ok(format!(
-            "k3s {release} has no admission policies: only honey keeps a second one from starting"
-        ));
-    }
+fn guarded(state: &State, both: &[&str]) -> Result<String, String> {
     match both.iter().find(|instance| !state.resources.contains_key(&guard_address(instance))) {
         Some(open) => {
             Err(format!("the cluster of `{open}` has no guard; `honey apply --provider {open}` installs it"))
