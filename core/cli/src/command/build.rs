@@ -94,12 +94,26 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         }
         let built: Vec<_> =
             images.iter().map(|image| json!({ "name": image.name, "tags": image.tags() })).collect();
-        let next = if arguments.no_push { "not pushed" } else { "`honey plan` shows what they change" };
+        let next = next_step(&images, arguments);
         let human = images.iter().map(|image| format!("{}  {}\n", image.name, image.tags()[0]));
         let document = json!({ "images": built, "pushed": !arguments.no_push });
-        context.output.show(|_| human.collect::<String>() + next, &document)?;
+        context.output.show(|_| human.collect::<String>() + next.as_str(), &document)?;
         Ok(Exit::Done)
     })
+}
+
+/// What brings these images to a cluster.
+fn next_step(images: &[Image], arguments: &Arguments) -> String {
+    let aside: Vec<&str> =
+        images.iter().filter(|image| !image.is_named).map(|image| image.name.as_str()).collect();
+    match &arguments.tag {
+        _ if arguments.no_push => "not pushed".to_owned(),
+        Some(tag) if !aside.is_empty() => format!(
+            "no cluster takes this tag by itself: `honey build {} --skip-build --tag {tag}` writes it into the configuration",
+            aside.join(" ")
+        ),
+        _ => "`honey plan` shows what they change".to_owned(),
+    }
 }
 
 /// The first builder of this machine that works.

@@ -121,6 +121,18 @@ fn an_image_that_is_pinned_is_built_only_under_a_name_of_its_own() {
 }
 
 #[test]
+fn a_plan_is_the_next_step_only_where_the_configuration_names_what_was_pushed() {
+    let place = place();
+    let aside = stdout(&build(&place, &["--tag", "trial"]));
+    assert!(aside.contains("`honey build api web --skip-build --tag trial`"), "{aside}");
+    assert!(!aside.contains("honey plan"), "{aside}");
+    for arguments in [&["api"][..], &["api", "--tag", "latest"][..]] {
+        let named = stdout(&build(&place, arguments));
+        assert!(named.contains("`honey plan` shows") && !named.contains("--skip-build"), "{named}");
+    }
+}
+
+#[test]
 fn a_failed_build_pushes_nothing() {
     let place = place();
     std::fs::write(place.path().join("bin/broken"), "").unwrap();

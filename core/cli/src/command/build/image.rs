@@ -16,6 +16,8 @@ use crate::failure::{Exit, Failure};
 pub(super) struct Image {
     /// As `[stack.build]` has it.
     pub(super) name: String,
+    /// Whether `[stack.images]` names one of its tags, so that a plan finds it.
+    pub(super) is_named: bool,
     /// Host and path at the registry.
     repository: String,
     /// What says what is in it.
@@ -109,6 +111,7 @@ impl Image {
             .map_err(|error| malformed(format!("`{}` is no tag: {error}", visible(&own, 80))))?;
         Ok(Self {
             name: name.to_owned(),
+            is_named: tag.is_none() || image.version() == own,
             repository: image.name(),
             own: own.clone(),
             // What has a name of its own is tried out: nobody follows it.
