@@ -159,6 +159,10 @@ pub struct State {
     /// Instances whose stack was rolled back since the last apply, with the revision that they have again.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rolled_back: BTreeMap<String, u64>,
+    /// Tags with the image that each named when it was deployed: objects have only the digest. Of registries that cannot
+    /// be asked to keep images.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub tags: BTreeMap<String, String>,
     /// What runs that were given up had begun to make: the next one that makes it goes on there. And what came back with a
     /// snapshot of etcd: the next one deletes it again.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -179,6 +183,7 @@ impl State {
             completed: BTreeMap::new(),
             sizes: BTreeMap::new(),
             rolled_back: BTreeMap::new(),
+            tags: BTreeMap::new(),
             begun: BTreeMap::new(),
         }
     }

@@ -100,9 +100,8 @@ fn an_image_that_is_not_there_is_named_with_everything_that_wants_it() {
     assert_eq!(scene.lab().call_log().created("hetzner", "server"), 0);
 }
 
-/// GHCR, Docker Hub and most others hand out tokens as the lab's registry does.
-#[test]
-fn any_registry_is_signed_in_to() {
+/// A project that asks the lab's registry by the plugin for any registry.
+fn with_any_registry() -> Scene {
     let scene = Scene::start();
     let origin = scene.lab().endpoint("gitea");
     let plugin = format!(
@@ -113,8 +112,27 @@ fn any_registry_is_signed_in_to() {
         "host = \"gitea.treytartt.com\"\nplugin = \"gitea\"\n",
         "host = \"gitea.treytartt.com\"\nplugin = \"oci-registry\"\nusername = \"admin\"\npassword = \"gitea-password\"\n",
     );
+    scene
+}
+
+/// GHCR, Docker Hub and most others hand out tokens as the lab's registry does.
+#[test]
+fn any_registry_is_signed_in_to() {
+    let scene = with_any_registry();
     let plan = scene.honey(&["plan", "--json"]).done().seen();
     assert!(plan.contains(&format!("{API}@sha256:")), "{plan}");
+}
+
+#[test]
+fn a_plan_names_the_image_that_a_tag_has_left_where_no_plugin_keeps_it() {
+    let scene = with_any_registry();
+    scene.honey(&["apply", "--yes"]).done();
+    let old = honey_model::image::short(&images(&scene, "hetzner")["api"]);
+    push(&scene, "latest", "amd64");
+    let plan = scene.honey(&["plan", "--json"]).done().seen();
+    for words in ["HNY0660", &format!("has moved on from {old}"), "revision 1 of `hetzner`"] {
+        assert!(plan.contains(words), "{words}: {plan}");
+    }
 }
 
 /// The token that pods and machines pull with is made in the same run.

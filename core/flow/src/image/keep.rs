@@ -102,7 +102,7 @@ fn own_account(session: &Session, host: &Host) -> Option<Arc<dyn Capabilities>> 
 }
 
 /// The images of an object that are written with their digests.
-fn exact(object: &Value) -> Vec<ImageReference> {
+pub(super) fn exact(object: &Value) -> Vec<ImageReference> {
     let images = places(object).into_iter().filter_map(|place| ImageReference::parse(&place.text).ok());
     images.filter_map(|image| image.at_digest(image.digest()?).ok()).collect()
 }

@@ -2,9 +2,10 @@
 //! registries make of them, and which of them a standby takes from the active
 //! instance.
 //!
-//! Only [`accounts`], [`resolve`], [`command`], [`keep`] and [`pull`] ask anybody; the rest is pure.
+//! Only [`accounts`], [`at_risk`], [`resolve`], [`command`], [`keep`] and [`pull`] ask anybody; the rest is pure.
 
 pub(crate) mod accounts;
+pub(crate) mod at_risk;
 pub(crate) mod command;
 pub(crate) mod differing;
 pub(crate) mod follow;

@@ -90,7 +90,8 @@ pub async fn desired(
 ) -> Result<Wanted, FlowError> {
     let key = operator_key(session).await?;
     let request = stack::Request { prepared, instance, active, state, ahead };
-    let stack::Rendered { objects, mut kept, diagnostics } = stack::render(session, &request).await?;
+    let stack::Rendered { objects, mut kept, mut diagnostics } = stack::render(session, &request).await?;
+    diagnostics.extend(Box::pin(image::at_risk::check(session, state)).await);
     let scopes = scopes(session, instance, objects.as_ref()).await?;
     let sizes = size::choose(session, instance, state).await?;
     let answers = Answers {

@@ -16,6 +16,7 @@ use crate::{
     FlowError, Session,
     action::history,
     epoch,
+    image::at_risk,
     phase::{chosen::key, containers},
     revision,
 };
@@ -42,6 +43,7 @@ pub(super) async fn record_choices(
     let own = plan.rollback.filter(|_| !plan.follows());
     let after = own.or(before.filter(|_| plan.only.is_some() || plan.follows()));
     is_new |= set_rolled_back(state, &plan.instance, after);
+    is_new |= at_risk::remember(session, state, plan);
     if is_new {
         session.ports.store.save(state).await?;
     }

@@ -1,0 +1,165 @@
+//! Images whose tags have moved on in a registry that cannot be asked to keep them. Whether it removes what no tag names, honey
+//! does not know: so a plan says who still needs them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use honey_model::{
+    Diagnostic, ImageReference, Revision, Severity, State, codes,
+    image::short,
+    text::{listed, visible},
+};
+use honey_plan::Plan;
+use serde_json::Value;
+
+use super::{accounts::registry, keep::exact};
+use crate::{Session, objects};
+
+/// Instances and revisions that one finding names.
+const MOST: usize = 6;
+
+/// Writes down what the tags of a plan name, so that a later plan knows a tag that has moved from another tag. Gives back
+/// whether that is new.
+pub(crate) fn remember(session: &Session, state: &mut State, plan: &Plan) -> bool {
+    let mut unkept = plan.images.clone();
+    unkept.retain(|_, image| is_unkept(session, image));
+    if unkept.is_empty() && state.tags.is_empty() {
+        return false;
+    }
+    let planned = plan.operations.iter().filter_map(|one| one.desired.as_ref()?.get("object"));
+    let recorded = state.resources.values().filter_map(|record| record.attributes.get("object"));
+    let used = images(planned.chain(recorded));
+    // What a standby does not take, because it follows the active instance, replaces nothing.
+    let all = state.tags.clone().into_iter().chain(unkept);
+    let tags: BTreeMap<String, String> = all.filter(|(_, image)| used.contains(image)).collect();
+    let is_new = tags != state.tags;
+    state.tags = tags;
+    is_new
+}
+
+/// A note for each tag that has moved since it was deployed, where an instance or a revision has the image of that time.
+pub(crate) async fn check(session: &Session, state: &State) -> Vec<Diagnostic> {
+    let now = session.images.exact().await;
+    let mut moved = state.tags.clone();
+    moved.retain(|tag, old| now.get(tag).is_some_and(|image| *image != *old) && is_unkept(session, old));
+    if moved.is_empty() {
+        return Vec::new();
+    }
+    // Where they cannot be read, what instances run is told all the same.
+    let revisions = session.revisions(state).await.unwrap_or_default();
+    let instances = session.instances(state);
+    moved
+        .iter()
+        .filter_map(|(tag, old)| finding(tag, old, &needed_by(old, state, &instances, &revisions)))
+        .collect()
+}
+
+/// Whether the configuration has a registry for an image, and no plugin of it can keep images.
+fn is_unkept(session: &Session, text: &str) -> bool {
+    let Ok(image) = ImageReference::parse(text) else { return false };
+    let Some(Ok(accounts)) = registry(session, image.host()) else { return false };
+    !accounts.all().any(|one| one.supports("image-keeper"))
+}
+
+/// The images of objects, by their digests alone.
+fn images<'a>(objects: impl Iterator<Item = &'a Value>) -> BTreeSet<String> {
+    objects.flat_map(exact).map(|image| image.to_string()).collect()
+}
+
+/// The instances and the revisions that have an image.
+fn needed_by(
+    image: &str,
+    state: &State,
+    instances: &BTreeSet<String>,
+    revisions: &[Revision],
+) -> Vec<String> {
+    let running = instances.iter().filter(|name| images(objects::recorded(state, name)).contains(image));
+    let earlier = revisions
+        .iter()
+        .filter(|revision| images(revision.stack.objects.values().map(|one| &one.object)).contains(image));
+    let earlier = earlier.map(|revision| format!("revision {} of `{}`", revision.number, revision.instance));
+    running.map(|name| format!("`{name}`")).chain(earlier).collect()
+}
+
+fn finding(tag: &str, old: &str, needed_by: &[String]) -> Option<Diagnostic> {
+    if needed_by.is_empty() {
+        return None;
+    }
+    let text = format!(
+        "`{}` has moved on from {}, which its registry may remove now; it is needed by {}",
+        visible(tag, 160),
+        visible(&short(old), 160),
+        listed(needed_by, MOST)
+    );
+    let help = format!(
+        "unless another tag names it, give `{}` one in its registry: then new nodes and a rollback still find it",
+        visible(old, 300)
+    );
+    Some(Diagnostic::new(Severity::Note, codes::IMAGE_MAY_BE_GONE, text).with_help(help).at("stack.images"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+
+    use honey_fakes::World;
+    use honey_model::{Address, Diagnostic, Found, Ownership, Record, Severity, State};
+    use honey_ports::{Progress, call::Cancel};
+    use serde_json::json;
+
+    use super::check;
+    use crate::Session;
+
+    const TAG: &str = "registry.example/api:latest";
+
+    fn image(digit: &str) -> String {
+        format!("registry.example/api@sha256:{}", digit.repeat(64))
+    }
+
+    /// `south` runs this image, and `a` is what the tag named when it was deployed.
+    fn running(digit: &str) -> State {
+        let object = json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "name": "api" },
+            "spec": { "template": { "spec": { "containers": [{ "name": "api", "image": image(digit) }] } } } });
+        let found = Found::new("id", json!({ "object": object }), json!({}), Ownership::Ours);
+        let mut state = State::empty("l");
+        for (kind, address) in [
+            ("kube-object", Address::of(&["south", "kube", "shop", "Deployment", "api"])),
+            (honey_lowering::spec::KUBECONFIG, honey_lowering::kubeconfig_address("south")),
+        ] {
+            state.resources.insert(address, Record::of_found(kind, "honey", &found, Vec::new()));
+        }
+        state.tags.insert(TAG.to_owned(), image("a"));
+        state
+    }
+
+    /// What is found where the registry has said that a tag names this image now.
+    async fn told(state: &State, tag: &str, digit: &str, keeps: bool) -> Vec<Diagnostic> {
+        let mut world = World::default();
+        let plugin = world.capabilities("images");
+        if keeps {
+            plugin.add_image(TAG, &[]);
+        }
+        let registry = json!({ "host": "registry.example", "plugin": "images" });
+        let config =
+            json!({ "version": 1, "project": { "name": "shop" }, "registries": { "own": registry } });
+        let config = Arc::new(serde_json::from_value(config).unwrap());
+        let (ports, base) = (world.ports(), PathBuf::from("/"));
+        let session = Session::new(config, base, "0.1.0", ports, Progress::silent(), Cancel::default());
+        session.images.take_over(&BTreeMap::from([(tag.to_owned(), image(digit))])).await;
+        check(&session, state).await
+    }
+
+    #[tokio::test]
+    async fn an_image_is_at_risk_only_where_its_tag_has_moved_and_nobody_keeps_it() {
+        let state = running("a");
+        let found = told(&state, TAG, "b", false).await;
+        let [one] = &found[..] else { panic!("{found:?}") };
+        assert_eq!((one.code.as_str(), one.severity), ("HNY0660", Severity::Note));
+        for words in ["api@sha256:aaaaaaaaaaaa", "needed by `south`"] {
+            assert!(one.summary.contains(words), "{words}: {}", one.summary);
+        }
+        assert!(told(&state, TAG, "a", false).await.is_empty(), "it has not moved");
+        assert!(told(&state, "registry.example/api:2", "b", false).await.is_empty(), "another tag");
+        assert!(told(&state, TAG, "b", true).await.is_empty(), "the plugin keeps it");
+        assert!(told(&running("c"), TAG, "b", false).await.is_empty(), "nobody needs it");
+    }
+}
