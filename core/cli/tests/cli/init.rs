@@ -107,6 +107,38 @@ fn a_stack_may_lie_elsewhere_below_the_operators_home() {
     }
 }
 
+#[test]
+fn the_images_of_a_stack_are_proposed_by_their_containers() {
+    let place = Place::new();
+    let web = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
+               spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, \
+               spec: {containers: [{name: web, image: 'registry.example/shop/web:1'}]}}}\n";
+    std::fs::create_dir_all(place.path().join("k8s")).unwrap();
+    std::fs::write(place.path().join("k8s/web.yaml"), web).unwrap();
+    let written = place.run(&["init", "--name", "shop", "--stack", "k8s"]);
+    assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+    let text = std::fs::read_to_string(place.path().join("honey.toml")).unwrap();
+    assert!(text.contains("# [stack.images]\n# web = \"registry.example/shop/web:1\"\n"), "{text}");
+}
+
+#[test]
+fn a_stack_names_the_program_that_renders_it_where_that_is_missing() {
+    for (file, text, missing) in [
+        ("kustomization.yaml", "resources: []\n", "this machine has no `kustomize` and no `kubectl`"),
+        ("Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n", "this machine has no `helm`"),
+    ] {
+        let place = Place::new();
+        std::fs::create_dir_all(place.path().join("k8s")).unwrap();
+        std::fs::write(place.path().join("k8s").join(file), text).unwrap();
+        let mut command = place.command(&["init", "--name", "shop", "--stack", "k8s"]);
+        let refused = command.env("PATH", place.path()).output().unwrap();
+        assert!(!refused.status.success(), "{}", seen(&refused));
+        for words in ["HNY0636", missing, "install"] {
+            assert!(seen(&refused).contains(words), "{words}: {}", seen(&refused));
+        }
+    }
+}
+
 /// The commented suggestions must be settings that exist.
 #[test]
 fn what_init_suggests_is_accepted() {
