@@ -4,13 +4,13 @@ use honey_lab::{
     Effect, FaultRule,
     kube::{ApiFault, ContainerFault, JobFault, SimulatedCluster},
 };
-use honey_tests::scene::Scene;
+use honey_tests::scene::{Ran, Scene};
 use serde_json::{Value, json};
 
 use crate::own_stack::{APPLICATION, SETTINGS, project, running};
 
 /// A `ConfigMap` each: its name, and how the API refuses it for now.
-const REFUSED: [(&str, u16, &str, &str); 3] = [
+const REFUSED: [(&str, u16, &str, &str); 4] = [
     (
         "hook",
         500,
@@ -25,8 +25,14 @@ const REFUSED: [(&str, u16, &str, &str); 3] = [
          count/configmaps=2, limited: count/configmaps=2",
         "HNY0603",
     ),
+    ("denied", 403, "admission webhook \"check.shop.example\" denied the request: no owner", "HNY0608"),
     ("full", 500, "etcdserver: mvcc: database space exceeded", "HNY0650"),
 ];
+
+/// Whether a run says these words, wherever its lines are broken.
+fn says(ran: &Ran, words: &str) -> bool {
+    ran.seen().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+}
 
 fn names(api: &SimulatedCluster, group: &str, plural: &str) -> Vec<String> {
     let all = api.objects(group, plural).into_iter();
@@ -67,12 +73,13 @@ fn what_the_api_does_not_take_is_explained_and_comes_with_the_resume() {
     for code in REFUSED.map(|(_, _, _, code)| code).into_iter().chain(["HNY0616"]) {
         assert!(stopped.seen().contains(code), "{code}: {}", stopped.seen());
     }
+    assert!(says(&stopped, "a webhook refuses the object"), "{}", stopped.seen());
     api.clear_scripts();
     scene.until("the namespace is gone", || !names(&api, "", "namespaces").contains(&"other".to_owned()));
     api.write_as("somebody", &other).unwrap();
     scene.honey(&["apply", "--resume"]).done();
     let made = names(&api, "", "configmaps");
-    for name in ["settings", "hook", "quota", "full", "leaving"] {
+    for name in ["settings", "hook", "quota", "denied", "full", "leaving"] {
         assert!(made.iter().any(|made| made == name), "{name}: {made:?}");
     }
     scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -101,14 +108,18 @@ fn web(api: &SimulatedCluster) -> (String, bool) {
     (image.as_str().unwrap_or_default().to_owned(), is_done)
 }
 
+/// The application with `web:2`, whose rollout the cluster gives so many seconds.
+fn second_version(seconds: u32) -> String {
+    let limited = format!("spec:\n  progressDeadlineSeconds: {seconds}\n  selector: {{ matchLabels");
+    APPLICATION.replace("spec:\n  selector: { matchLabels", &limited).replace("web:1", "web:2")
+}
+
 #[test]
 fn an_image_that_cannot_be_pulled_and_a_job_that_hangs_are_explained_while_the_old_version_serves() {
     let scene = running();
     let api = scene.cluster("hetzner");
     api.script_container("web:2", ContainerFault::ImageMissing);
-    let soon = "spec:\n  progressDeadlineSeconds: 40\n  selector: { matchLabels";
-    let next = APPLICATION.replace("spec:\n  selector: { matchLabels", soon).replace("web:1", "web:2");
-    scene.write("k8s/app.yaml", next);
+    scene.write("k8s/app.yaml", second_version(40));
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
     for words in ["HNY0610", "Failed to pull image", "the pod of the version before still serves"] {
         assert!(stopped.seen().contains(words), "{words}: {}", stopped.seen());
@@ -121,6 +132,50 @@ fn an_image_that_cannot_be_pulled_and_a_job_that_hangs_are_explained_while_the_o
     api.script_job("import", JobFault::Hang);
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
     assert!(stopped.seen().contains("DeadlineExceeded"), "{}", stopped.seen());
+    api.clear_scripts();
+    scene.honey(&["apply", "--resume"]).done();
+    scene.honey(&["plan", "--detailed-exitcode"]).done();
+    scene.call_log_is_clean();
+}
+
+#[test]
+fn a_pod_that_never_becomes_ready_is_explained_while_the_old_version_serves() {
+    let scene = running();
+    let api = scene.cluster("hetzner");
+    api.script_container("web:2", ContainerFault::NeverReady);
+    scene.write("k8s/app.yaml", second_version(40));
+    let stopped = scene.honey(&["apply", "--yes"]).ends(4);
+    for words in ["HNY0610", "Readiness probe failed", "the pod of the version before still serves"] {
+        assert!(says(&stopped, words), "{words}: {}", stopped.seen());
+    }
+    api.clear_scripts();
+    scene.until("the pod is ready", || web(&api).1);
+    scene.honey(&["apply", "--resume"]).done();
+    scene.honey(&["plan", "--detailed-exitcode"]).done();
+    scene.call_log_is_clean();
+}
+
+#[test]
+fn credentials_that_expire_in_the_middle_of_a_deploy_stop_it_until_the_resume() {
+    let scene = running();
+    let api = scene.cluster("hetzner");
+    // So that the apply still waits when they expire, however slow this test is.
+    api.script_container("web:2", ContainerFault::NeverReady);
+    scene.write("k8s/app.yaml", second_version(1_000_000));
+    let apply = scene.begin(&["apply", "--yes"]);
+    scene.until("the new version is on its way", || web(&api).0.ends_with("web:2"));
+    api.script_api(ApiFault {
+        method: String::new(),
+        path: String::new(),
+        status: 401,
+        message: "Unauthorized".to_owned(),
+        times: u32::MAX,
+        after_effect: false,
+    });
+    let stopped = apply.end().ends(4);
+    for words in ["HNY0602", "have expired"] {
+        assert!(says(&stopped, words), "{words}: {}", stopped.seen());
+    }
     api.clear_scripts();
     scene.honey(&["apply", "--resume"]).done();
     scene.honey(&["plan", "--detailed-exitcode"]).done();
