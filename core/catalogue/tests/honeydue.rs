@@ -583,6 +583,20 @@ fn what_is_scraped_may_be_reached_and_found() {
 }
 
 #[test]
+fn traefik_is_neither_asked_nor_reached_without_its_metrics() {
+    for wanted in [true, false] {
+        let objects = render_with(&[("traefik_metrics", json!(wanted))]);
+        for (kind, called) in
+            [("ConfigMap", "vmagent-config"), ("NetworkPolicy", "allow-egress-from-vmagent")]
+        {
+            let text = named(&objects, kind, called).to_string();
+            assert_eq!(text.contains("traefik"), wanted, "{text}");
+            assert!(text.contains("node-exporter"), "{text}");
+        }
+    }
+}
+
+#[test]
 fn alerts_and_kratos_come_with_their_secrets() {
     let (usual, whole) = (render_with(&[]), whole());
     let usual: BTreeSet<&str> = of_kind(&usual, "Deployment").map(name).collect();

@@ -138,7 +138,7 @@ spec:
             matchExpressions:
               - key: app.kubernetes.io/name
                 operator: In
-                values: [node-exporter, traefik]
+                values: [node-exporter{{ ", traefik" if traefik_metrics else "" }}]
       ports:
         - { port: 9100, protocol: TCP }
     - to:

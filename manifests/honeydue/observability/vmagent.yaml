@@ -40,8 +40,8 @@ data:
 {% endif %}
 {% endfor %}
       # What belongs to the cluster: its nodes, and the edge that requests reach before any pod of ours.
-{% for name in ["node-exporter", "traefik"] %}
-{% if node_metrics or name != "node-exporter" %}
+{% for name, wanted in [["node-exporter", node_metrics], ["traefik", traefik_metrics]] %}
+{% if wanted %}
       - job_name: {{ name }}
         kubernetes_sd_configs:
           - role: pod
