@@ -64,14 +64,14 @@ const FENCED: Said = Some((1, &[192, 0, 2, 1]));
 const MAY_START_AS_TEXT: Said = Some((16, b"\x0fhoney=may-start"));
 const FENCED_AS_TEXT: Said = Some((16, b"\x0choney=fenced"));
 
-/// A worker under a lease of four seconds, in a container whose settings name this server.
+/// A worker under a lease of four seconds, in a container whose settings name this server. Its log is the file `log`.
 fn container(folder: &Path, server: &str, worker: &str) -> Child {
     let settings = folder.join("resolv.conf");
     std::fs::write(&settings, format!("nameserver {server}\n")).unwrap();
     let terms = Terms { name: "honey-start.north.shop.example".to_owned(), seconds: 4 };
     let command = ["sh", "-c", worker].map(str::to_owned);
     let arguments = terms.around(&command).split_off(1);
-    let begin = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
+    let begin = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\" 2>log";
     Command::new("unshare")
         .args(["--mount", "--pid", "--fork", "--mount-proc", "sh", "-c", begin])
         .arg(settings)
@@ -113,6 +113,8 @@ fn nothing_starts_where_another_cluster_has_taken_over() {
     until(|| names.asked() > 3);
     names.say(FENCED_AS_TEXT);
     until(|| names.asked() > 9);
+    let log = folder.path().join("log");
+    until(|| std::fs::read_to_string(&log).unwrap().contains("a failover gave this cluster up"));
     assert!(!started.exists());
     names.say(MAY_START_AS_TEXT);
     assert_eq!(container.wait().unwrap().code(), Some(3), "it ends as its command does");

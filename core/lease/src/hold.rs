@@ -97,6 +97,10 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
             Ok(Event::Heard(asked, says)) => {
                 last = Some(says);
                 lease.hear(asked, says);
+                // The answers of a short lease leave no tick without an event.
+                if says == Says::Fenced {
+                    log.say(why_not(last));
+                }
             }
             Ok(Event::Signalled(signal)) if running.is_some() => hand_on(signal, running),
             // Whoever wants an end has it: nothing has begun.
