@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use honey_lease::Terms;
+use honey_lease::{STARTED, Terms};
 use honey_tests::scene::lease;
 use tempfile::TempDir;
 
@@ -130,4 +130,18 @@ fn a_signal_reaches_the_command() {
     let mut container = container(folder.path(), "127.0.53.3", worker);
     assert_eq!(container.wait().unwrap().code(), Some(4));
     assert!(started.exists());
+}
+
+#[test]
+fn a_probe_tells_whether_the_command_has_started() {
+    let mut alone = Command::new("unshare");
+    alone.args(["--pid", "--fork", "--mount-proc"]).arg(lease()).arg(STARTED);
+    let said = alone.output().unwrap();
+    assert_eq!(said.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&said.stderr).contains("waits for its lease"), "{said:?}");
+
+    let ((folder, _), names) = (folder(), Names::serve("127.0.53.4"));
+    names.say(MAY_START);
+    let mut container = container(folder.path(), "127.0.53.4", &format!("/proc/1/exe {STARTED}"));
+    assert_eq!(container.wait().unwrap().code(), Some(0));
 }

@@ -2,7 +2,7 @@
 //! container with it when the lease has run out.
 
 use std::{
-    io,
+    fs, io,
     os::unix::process::CommandExt as _,
     process::{Child, Command},
     sync::mpsc::{Sender, channel},
@@ -130,6 +130,20 @@ pub(crate) fn become_command(program: &str, arguments: &[String]) -> io::Result<
     SigSet::empty().thread_set_mask()?;
     let error = Command::new(program).args(arguments).exec();
     Err(io::Error::new(error.kind(), format!("{program}: {error}")))
+}
+
+/// Asked beside process 1, by a probe: that has a child once the command runs, and none before.
+///
+/// # Errors
+/// Where it has none.
+pub(crate) fn has_started() -> io::Result<u8> {
+    let processes = fs::read_dir("/proc")?.flatten();
+    let mut states = processes.filter_map(|process| fs::read(process.path().join("status")).ok());
+    let is_child = |state: Vec<u8>| String::from_utf8_lossy(&state).contains("\nPPid:\t1\n");
+    match states.any(is_child) {
+        true => Ok(0),
+        false => Err(io::Error::other("the command waits for its lease: the container's log says why")),
+    }
 }
 
 /// Waits for the command, and for every process that lost its parent meanwhile: process 1 has to.

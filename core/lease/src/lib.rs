@@ -27,7 +27,7 @@ use std::time::Duration;
 pub use lease::{Lease, Order};
 pub use question::Question;
 pub use says::{FENCED, MAY_START, Says, Wording};
-pub use terms::{FILE, FOLDER, PROGRAM, Terms};
+pub use terms::{FILE, FOLDER, PROGRAM, STARTED, Terms};
 
 /// The program's version, which is honey's.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

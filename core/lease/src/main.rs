@@ -6,7 +6,7 @@ mod hold;
 
 use std::{env, io, process::ExitCode};
 
-use honey_lease::Terms;
+use honey_lease::{STARTED, Terms};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().collect();
@@ -14,6 +14,7 @@ fn main() -> ExitCode {
         [_, verb, program, arguments @ ..] if verb == hold::BECOME => {
             hold::become_command(program, arguments)
         }
+        [_, verb] if verb == STARTED => hold::has_started(),
         all => match Terms::read(all) {
             Some((terms, command)) => hold::hold(&terms, command),
             None => Err(io::Error::other("honey writes its arguments: see `[stack.lease]`")),

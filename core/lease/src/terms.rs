@@ -6,6 +6,8 @@ pub const FOLDER: &str = "/.honey";
 pub const FILE: &str = "lease";
 /// The program there.
 pub const PROGRAM: &str = "/.honey/lease";
+/// The argument by which it tells, inside a container, whether the command runs there: it ends well only then.
+pub const STARTED: &str = "started";
 
 /// Arguments around what is held.
 const HOLD: &str = "hold";

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use honey_lease::{FOLDER, PROGRAM, SPREAD, Terms};
+use honey_lease::{FOLDER, PROGRAM, SPREAD, STARTED, Terms};
 use serde_json::{Value, json};
 
 use crate::images::{pod, pod_mut};
@@ -56,10 +56,22 @@ pub fn hold(
         container["command"] = json!(terms.around(&command));
         let mount = json!({ "name": NAME, "mountPath": FOLDER, "readOnly": true });
         put_first(&mut container["volumeMounts"], mount);
+        if container["startupProbe"].is_null() {
+            container["startupProbe"] = until_started();
+        }
     }
     let program = json!({ "name": NAME, "defaultMode": MODE });
     put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
     Ok(())
+}
+
+/// A container runs while it waits for its lease. Without this probe it would count as ready then, though its command does
+/// not run; and a liveness probe would end it again and again, each time for longer. It may wait for ever.
+fn until_started() -> Value {
+    json!({
+        "exec": { "command": [PROGRAM, STARTED] },
+        "periodSeconds": 1, "timeoutSeconds": 10, "failureThreshold": i32::MAX,
+    })
 }
 
 /// Images of an object's containers that alone know what these run.
@@ -198,6 +210,18 @@ mod tests {
         rename(&mut object, "south.example");
         let renamed = object.pointer("/spec/jobTemplate/spec/template/spec/containers/0/command/2").unwrap();
         assert_eq!(renamed, "south.example");
+    }
+
+    #[test]
+    fn a_container_has_not_started_before_its_command_has() {
+        let own = json!({ "tcpSocket": { "port": 80 } });
+        let mut object = schedule(json!({ "containers": [
+            { "name": "a", "command": ["/a"] }, { "name": "b", "command": ["/b"], "startupProbe": own },
+        ] }));
+        hold(&mut object, "north.example", 300, unknown).unwrap();
+        let containers = object.pointer("/spec/jobTemplate/spec/template/spec/containers").unwrap();
+        assert_eq!(containers[0]["startupProbe"]["exec"]["command"], json!(["/.honey/lease", "started"]));
+        assert_eq!(containers[1]["startupProbe"], own, "it can have only one");
     }
 
     #[test]

@@ -85,6 +85,8 @@ fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
         away.must("systemctl start --no-block k3s").unwrap();
         holds(away, "the old pod goes", &format!("{KUBECTL} delete pod {pod} --ignore-not-found"));
         holds(away, "a new pod is refused", &format!("grep -l '{GIVEN_UP}' {LOGS} | grep -v {pod}"));
+        holds(away, "its probe says so", &format!("{KUBECTL} get events | grep 'waits for its lease'"));
+        assert_eq!(worker(away, ".status.containerStatuses[0].ready").as_deref(), Ok("false"));
     });
 
     shop.works("home");
