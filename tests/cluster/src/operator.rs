@@ -181,9 +181,33 @@ impl Operator {
     /// # Panics
     /// When it cannot be started.
     pub fn begin_victim(&self, arguments: &[&str]) -> Child {
+        self.begin_logged(self.victim(), arguments)
+    }
+
+    /// [`Self::begin_victim`] in a PID namespace of its own, as in a container. Ends with 137 where honey was killed.
+    ///
+    /// # Panics
+    /// When it cannot be started.
+    pub fn begin_victim_apart(&self, arguments: &[&str]) -> Child {
+        let (victim, mut command) = (self.victim(), self.command(Path::new("/usr/bin/unshare")));
+        // A shell is process 1 there, which could not kill itself.
+        command.args([
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "--mount-proc",
+            "sh",
+            "-c",
+            "\"$@\"; exit $?",
+            "sh",
+        ]);
+        command.arg(victim.get_program()).args(victim.get_args());
+        self.begin_logged(command, arguments)
+    }
+
+    fn begin_logged(&self, mut command: Command, arguments: &[&str]) -> Child {
         // Programs that it started may keep its streams: nobody waits for their end.
         let log = fs::File::create(self.home.path().join("victim.log")).expect("a file");
-        let mut command = self.victim();
         command.args(arguments).stdout(log.try_clone().expect("a file")).stderr(log);
         command.spawn().expect("the victim starts")
     }

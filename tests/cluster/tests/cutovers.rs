@@ -1,5 +1,6 @@
 //! Production moves between two real clusters, there and back. Each time honey is killed or frozen at a durable write,
-//! others scale the worker meanwhile, and one of two operators ends it: by a resume, an abort or a failover.
+//! others scale the worker meanwhile, and one of two operators ends it: by a resume, an abort or a failover. Somebody applies
+//! a fresh clone, puts an old state back, or held the lock in another PID namespace and with another clock.
 //!
 //! Whether two workers ever ran is judged by nothing of honey's. The worker is an application on the library asynq with
 //! its queue in a real Redis: a cron ticks each second, and exactly one email is sent for each tick. It writes down who
@@ -13,10 +14,13 @@
 //! |---|---|
 //! | `story` | what happens in one run |
 //! | `shop` | clusters, operators and the worker; plays a run and judges it |
+//! | `bucket` | what happens to the state behind honey's back |
 //! | `others` | singletons of other kinds, which are judged by what they write |
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
+#[path = "cutovers/bucket.rs"]
+mod bucket;
 #[path = "cutovers/others.rs"]
 mod others;
 #[path = "cutovers/shop.rs"]

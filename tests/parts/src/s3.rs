@@ -1,6 +1,6 @@
 //! An S3 store with conditional writes.
 
-use std::process::Command;
+use std::{path::PathBuf, process::Command};
 
 use tempfile::TempDir;
 
@@ -41,6 +41,11 @@ impl S3 {
     /// The only user and its key.
     pub fn credentials(&self) -> (&'static str, &'static str) {
         (ACCESS_KEY, SECRET_KEY)
+    }
+
+    /// Where the bucket's objects are: a file for each, with its `ETag` as an extended attribute.
+    pub fn folder(&self) -> PathBuf {
+        self.0.folder().join("data/state")
     }
 
     /// It answers nobody until it is told to go on.

@@ -13,8 +13,8 @@ use honey_cluster_tests::{Operator, TestCluster, WorkerLog, test_cluster::until}
 use honey_parts::{Redis, S3};
 
 use crate::{
-    others,
-    story::{Ending, INSTANCES, Story},
+    bucket, others,
+    story::{Ending, INSTANCES, Meanwhile, Story},
 };
 
 /// So many commands end any cutover. Where they do not, it is a dead end.
@@ -29,10 +29,12 @@ const WANTED: &str =
 pub(crate) struct Shop {
     cluster: TestCluster,
     colleague: Operator,
+    /// Has the project as it was before its state was shared, and no state.
+    stranger: Operator,
     log: WorkerLog,
     /// The worker's queue, and the database that has what it sent.
     redis: Redis,
-    _state: S3,
+    state: S3,
 }
 
 impl Shop {
@@ -48,13 +50,13 @@ impl Shop {
         operator.edit("    { address = \"server-2\", user = \"ubuntu\" },\n", "");
         let away = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
         operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{away}"));
-        let colleague = operator.colleague();
+        let (colleague, stranger) = (operator.colleague(), operator.colleague());
         share_state([operator, &colleague], &state);
         operator.honey(&["state", "init"]).code(0);
         for instance in INSTANCES {
             operator.honey(&["apply", "--provider", instance, "--yes"]).code(0);
         }
-        let shop = Self { cluster, colleague, log, redis, _state: state };
+        let shop = Self { cluster, colleague, stranger, log, redis, state };
         shop.works(INSTANCES[0]);
         shop
     }
@@ -64,14 +66,21 @@ impl Shop {
     pub(crate) fn play(&self, story: &Story, from: &str) -> String {
         let (operator, to) = (&self.cluster.operator, other(from));
         self.make_standby(to);
+        let backup = (story.meanwhile == Meanwhile::RestoresState).then(|| bucket::back_up(&self.state));
 
         let write = story.write.to_string();
         let mut arguments = vec!["cutover", to, &write, story.side];
         arguments.extend(story.freezes.then_some("freeze"));
-        let mut honey = operator.begin_victim(&arguments);
+        let is_apart = matches!(story.meanwhile, Meanwhile::HeldElsewhere(_));
+        let mut honey = if is_apart {
+            operator.begin_victim_apart(&arguments)
+        } else {
+            operator.begin_victim(&arguments)
+        };
         until("honey is hit", || is_in(&honey, &['T', 'Z']));
         let is_hit = match story.freezes {
             true => is_in(&honey, &['T']).is_ok(),
+            false if is_apart => honey.wait().unwrap().code() == Some(137),
             false => honey.wait().unwrap().signal() == Some(9),
         };
         assert!(is_hit, "{}", fs::read_to_string(operator.home().join("victim.log")).unwrap());
@@ -82,18 +91,27 @@ impl Shop {
                 machine.shell(&format!("k3s kubectl --namespace shop scale {one} --replicas=1")).unwrap();
             }
         }
+        match story.meanwhile {
+            Meanwhile::Nothing => {}
+            Meanwhile::AppliesClone => self.clone_is_refused(to),
+            Meanwhile::RestoresState => bucket::restore(&self.state, backup.as_ref().unwrap()),
+            Meanwhile::HeldElsewhere(hours) => bucket::skew_lock(&self.state, hours),
+        }
         if story.ending == Ending::Failover {
             self.machine(from).must("systemctl stop k3s").unwrap();
         }
         let who = if story.by_colleague { &self.colleague } else { operator };
-        if story.freezes {
+        if story.freezes || is_apart {
             let lock = who.document(&["lock", "status"]);
             who.honey(&["lock", "break", lock["holder"]["id"].as_str().unwrap()]).code(0);
         }
         if story.wakes_early {
             go_on(&honey);
         }
-        let active = self.end(who, story.ending, to);
+        let mut active = self.end(who, story.ending, to);
+        if story.meanwhile == Meanwhile::RestoresState {
+            active = self.recover(who);
+        }
         if story.freezes {
             go_on(&honey);
             until("the frozen honey ends", || is_in(&honey, &['Z']));
@@ -160,6 +178,27 @@ impl Shop {
             }
         }
         panic!("a dead end:\n{seen}");
+    }
+
+    /// A state that is old has nothing unfinished, and may name the wrong instance. Types what honey advises then, and gives
+    /// back the active one.
+    fn recover(&self, who: &Operator) -> String {
+        who.honey(&["state", "recover", "--yes"]).code(0);
+        let active = self.active().expect("nothing is unfinished");
+        // The records of both are from before the cutover.
+        for instance in [active.as_str(), other(&active)] {
+            self.cluster.operator.honey(&["apply", "--provider", instance, "--yes"]).code(0);
+        }
+        active
+    }
+
+    /// Without a state the default instance would become the active one. That is the target here: what the source says has to
+    /// keep it from that.
+    fn clone_is_refused(&self, to: &str) {
+        let ran = self.stranger.honey(&["apply", "--yes", "--set", &format!("project.default={to}")]);
+        let is_told = ["HNY0870", "HNY0871"].iter().any(|code| ran.stderr.contains(*code));
+        assert!(ran.code != 0 && is_told, "production is another state's: {}", ran.output());
+        let _ = fs::remove_dir_all(self.stranger.project().join(".honey"));
     }
 
     /// The active instance; none while something is unfinished.

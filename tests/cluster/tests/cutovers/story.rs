@@ -23,6 +23,19 @@ pub(crate) enum Ending {
     Failover,
 }
 
+/// What somebody else does meanwhile, or did.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Meanwhile {
+    /// Nothing.
+    Nothing,
+    /// Applies the repository on a machine that has no state.
+    AppliesClone,
+    /// Puts the state back as it was before the cutover.
+    RestoresState,
+    /// The lock's holder was in another PID namespace, with a clock that is so many hours ahead.
+    HeldElsewhere(i64),
+}
+
 /// One run.
 pub(crate) struct Story {
     /// The durable write at which honey is hit, counted from 1.
@@ -39,6 +52,7 @@ pub(crate) struct Story {
     pub(crate) ending: Ending,
     /// Whether the colleague types it, at another computer.
     pub(crate) by_colleague: bool,
+    pub(crate) meanwhile: Meanwhile,
 }
 
 impl Story {
@@ -52,6 +66,19 @@ impl Story {
         let random = Random::new(seed, "cutover");
         let coin = || random.between(0, 1) == 1;
         let freezes = coin();
+        let index =
+            |count: usize| usize::try_from(random.between(1, u64::try_from(count).unwrap()) - 1).unwrap();
+        let others = [
+            Meanwhile::Nothing,
+            Meanwhile::AppliesClone,
+            Meanwhile::RestoresState,
+            Meanwhile::HeldElsewhere(0),
+            Meanwhile::HeldElsewhere(-9),
+            Meanwhile::HeldElsewhere(5),
+            Meanwhile::RestoresState,
+        ];
+        // A process that is only frozen writes its lock again, and a recovery has to ask the source.
+        let others = if freezes || ending == Ending::Failover { &others[..2] } else { &others[..] };
         Self {
             write: random.between(1, if ending == Ending::Failover { WRITES_BEFORE_ACTIVE } else { WRITES }),
             side: if coin() { "before" } else { "after" },
@@ -60,6 +87,7 @@ impl Story {
             scales: [coin(), coin()],
             ending,
             by_colleague: freezes || coin(),
+            meanwhile: others[index(others.len())],
         }
     }
 }
@@ -70,6 +98,9 @@ impl fmt::Display for Story {
         write!(f, "{hit} {} write {}", self.side, self.write)?;
         for (instance, _) in INSTANCES.iter().zip(self.scales).filter(|(_, scales)| *scales) {
             write!(f, ", scaled on {instance}")?;
+        }
+        if self.meanwhile != Meanwhile::Nothing {
+            write!(f, ", meanwhile {:?}", self.meanwhile)?;
         }
         let who = if self.by_colleague { "the colleague's" } else { "the same operator's" };
         write!(f, ", ended by {who} {:?}", self.ending)?;
