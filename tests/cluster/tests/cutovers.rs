@@ -1,6 +1,7 @@
 //! Production moves between two real clusters, there and back. Each time honey is killed or frozen at a durable write,
 //! others scale the worker meanwhile, and one of two operators ends it: by a resume, an abort or a failover. Somebody applies
-//! a fresh clone, puts an old state back, or held the lock in another PID namespace and with another clock.
+//! a fresh clone, puts an old state back, or held the lock in another PID namespace and with another clock. Packets to a
+//! cluster are lost, and the changes of a run come again: at its end, and after the next one.
 //!
 //! Whether two workers ever ran is judged by nothing of honey's. The worker is an application on the library asynq with
 //! its queue in a real Redis: a cron ticks each second, and exactly one email is sent for each tick. It writes down who
@@ -15,12 +16,15 @@
 //! | `story` | what happens in one run |
 //! | `shop` | clusters, operators and the worker; plays a run and judges it |
 //! | `bucket` | what happens to the state behind honey's back |
+//! | `messages` | what befalls messages on their way to the clusters |
 //! | `others` | singletons of other kinds, which are judged by what they write |
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
 #[path = "cutovers/bucket.rs"]
 mod bucket;
+#[path = "cutovers/messages.rs"]
+mod messages;
 #[path = "cutovers/others.rs"]
 mod others;
 #[path = "cutovers/shop.rs"]
@@ -47,7 +51,7 @@ fn one_email_for_each_tick_however_a_cutover_ends() {
     let asked = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
     let (asked_runs, first) = (asked("HONEY_CUTOVER_RUNS"), asked("HONEY_CUTOVER_SEED").unwrap_or(FIRST));
     let runs = asked_runs.unwrap_or(RUNS);
-    let shop = Shop::up();
+    let mut shop = Shop::up();
     let (began, mut active, mut played) = (Instant::now(), INSTANCES[0].to_owned(), 0);
     while played < runs && (asked_runs.is_some() || began.elapsed() < TIME) {
         let (story, started) = (Story::new(first + played), Instant::now());

@@ -13,7 +13,9 @@ use honey_cluster_tests::{Operator, TestCluster, WorkerLog, test_cluster::until}
 use honey_parts::{Redis, S3};
 
 use crate::{
-    bucket, others,
+    bucket,
+    messages::{self, Change},
+    others,
     story::{Ending, INSTANCES, Meanwhile, Story},
 };
 
@@ -35,6 +37,8 @@ pub(crate) struct Shop {
     /// The worker's queue, and the database that has what it sent.
     redis: Redis,
     state: S3,
+    /// Changes of the last run that are still on their way to an instance.
+    late: Vec<(&'static str, Change)>,
 }
 
 impl Shop {
@@ -56,17 +60,20 @@ impl Shop {
         for instance in INSTANCES {
             operator.honey(&["apply", "--provider", instance, "--yes"]).code(0);
         }
-        let shop = Self { cluster, colleague, stranger, log, redis, state };
+        let shop = Self { cluster, colleague, stranger, log, redis, state, late: Vec::new() };
         shop.works(INSTANCES[0]);
         shop
     }
 
     /// Plays one run to its end, and judges it. `from` is active, and nothing unfinished. Gives back which instance is active
     /// then.
-    pub(crate) fn play(&self, story: &Story, from: &str) -> String {
+    pub(crate) fn play(&mut self, story: &Story, from: &str) -> String {
         let (operator, to) = (&self.cluster.operator, other(from));
         self.make_standby(to);
         let backup = (story.meanwhile == Meanwhile::RestoresState).then(|| bucket::back_up(&self.state));
+        let is_alive = |instance: &str| story.ending != Ending::Failover || instance == to;
+        let watched = INSTANCES.into_iter().filter(|one| story.repeats && is_alive(one));
+        let before: Vec<_> = watched.map(|one| (one, messages::read(self.machine(one)))).collect();
 
         let write = story.write.to_string();
         let mut arguments = vec!["cutover", to, &write, story.side];
@@ -108,7 +115,13 @@ impl Shop {
         if story.wakes_early {
             go_on(&honey);
         }
+        let (address, _) = self.cluster.boxes.operator();
+        let loss =
+            story.loses.map(|(instance, after)| messages::lose(self.machine(instance), &address, after));
         let mut active = self.end(who, story.ending, to);
+        if let Some(mut loss) = loss {
+            assert!(loss.wait().unwrap().success(), "iptables");
+        }
         if story.meanwhile == Meanwhile::RestoresState {
             active = self.recover(who);
         }
@@ -118,6 +131,16 @@ impl Shop {
             honey.wait().unwrap();
             assert_eq!(self.active().as_ref(), Some(&active), "it came too late to change anything");
         }
+        let mut made = Vec::new();
+        for (instance, objects) in before {
+            made.extend(
+                messages::changes(self.machine(instance), &objects).into_iter().map(|one| (instance, one)),
+            );
+        }
+        for (instance, change) in self.late.iter().chain(&made).filter(|(instance, _)| is_alive(instance)) {
+            change.is_refused(self.machine(instance));
+        }
+        self.late = made;
         self.works(&active);
         self.judge();
         active

@@ -53,6 +53,10 @@ pub(crate) struct Story {
     /// Whether the colleague types it, at another computer.
     pub(crate) by_colleague: bool,
     pub(crate) meanwhile: Meanwhile,
+    /// Whether its changes come again, at its end and after the next run.
+    pub(crate) repeats: bool,
+    /// To which of the [`INSTANCES`] packets are lost, and how many seconds after the ending was typed.
+    pub(crate) loses: Option<(&'static str, u64)>,
 }
 
 impl Story {
@@ -88,6 +92,9 @@ impl Story {
             ending,
             by_colleague: freezes || coin(),
             meanwhile: others[index(others.len())],
+            repeats: coin(),
+            loses: (ending != Ending::Failover && coin())
+                .then(|| (INSTANCES[index(INSTANCES.len())], random.between(0, 2))),
         }
     }
 }
@@ -101,6 +108,12 @@ impl fmt::Display for Story {
         }
         if self.meanwhile != Meanwhile::Nothing {
             write!(f, ", meanwhile {:?}", self.meanwhile)?;
+        }
+        if let Some((instance, _)) = self.loses {
+            write!(f, ", packets to {instance} lost")?;
+        }
+        if self.repeats {
+            f.write_str(", changes repeated")?;
         }
         let who = if self.by_colleague { "the colleague's" } else { "the same operator's" };
         write!(f, ", ended by {who} {:?}", self.ending)?;
