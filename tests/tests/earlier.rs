@@ -18,7 +18,8 @@ use honey_tests::{
     frozen::{copy, earlier, frozen, thaw, unlock},
     scene::{Ran, Scene, honey},
 };
-use serde_json::Value;
+
+use shop::is_destroyed;
 
 /// Runs honey in a copy of a frozen project.
 fn run(folder: &Path, arguments: &[&str]) -> Ran {
@@ -35,8 +36,15 @@ fn a_state_is_opened_changed_and_destroyed() {
         let folder = tempfile::tempdir().unwrap();
         copy(&time.join("done"), folder.path());
         run(folder.path(), &["plan", "--detailed-exitcode"]).done();
-        run(folder.path(), &["apply", "--yes", "--set", "values.first.input=c"]).done();
-        run(folder.path(), &["state", "show"]).done();
+        run(folder.path(), &["apply", "--yes", "--set", "values.third.input=c"]).done();
+        let recorded = || run(folder.path(), &["state", "show", "--json"]).done().json()["resources"].clone();
+        assert_eq!(recorded(), 3);
+        // It has no instance to name in `honey destroy`: what the configuration has no more is deleted.
+        let file = folder.path().join("honey.toml");
+        let configuration = fs::read_to_string(&file).unwrap();
+        fs::write(file, configuration.split_once("[values.").unwrap().0).unwrap();
+        run(folder.path(), &["apply", "--yes"]).done();
+        assert_eq!(recorded(), 0);
     }
 }
 
@@ -141,18 +149,4 @@ fn runs_on(scene: &Scene, instance: &str) {
     scene.until("the singletons run", || scene.workers() == [instance; 2]);
     // Whatever else starts with its machine.
     scene.until("everything is well", || scene.honey(&["status"]).code == 0);
-}
-
-/// First the standby, then the active instance; nothing of them is left at their vendors.
-fn is_destroyed(scene: &Scene, active: &str) {
-    let standby = if active == "ovh" { "hetzner" } else { "ovh" };
-    for instance in [standby, active] {
-        let cluster = format!("honeydue-{instance}");
-        let command = ["destroy", "--provider", instance, "--confirm", &cluster, "--allow-active"];
-        scene.honey(&command[..if instance == active { 6 } else { 5 }]).done();
-    }
-    let left = scene.vendor("hetzner", "GET", "/v1/servers", None);
-    assert_eq!(left["servers"], Value::Array(Vec::new()), "{left:#}");
-    assert!(scene.workers().is_empty(), "{:?}", scene.workers());
-    scene.call_log_is_clean();
 }

@@ -1,5 +1,6 @@
 //! A state that operators share, as earlier releases left it in a bucket and in a database, with everything beside it:
-//! journals, history, revisions, and secrets that are encrypted for the operators. Today's honey goes on with a cutover there.
+//! journals, history, revisions, and secrets that are encrypted for the operators. Today's honey goes on with a cutover there,
+//! and destroys everything.
 //!
 //! `UPDATE=1` freezes what today's honey writes beside what `earlier` has frozen last.
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
@@ -150,7 +151,7 @@ fn is_gone_on_with(home: &str, from: &Path) {
     let history = scene.honey(&["history", "--json"]).done().json();
     let entries = history["entries"].as_array().unwrap();
     assert!(entries.iter().any(|entry| entry["what"] == "cutover"), "{history:#}");
-    scene.call_log_is_clean();
+    shop::is_destroyed(&scene, "ovh");
 }
 
 #[test]

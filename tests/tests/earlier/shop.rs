@@ -1,7 +1,7 @@
 //! The shop whose states are frozen.
 
 use honey_tests::scene::Scene;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// A workload of each kind, two of them singletons, a schedule and a migration.
 const SHOP: &str = "\
@@ -89,4 +89,18 @@ pub(crate) fn shop() -> Scene {
     scene.write("k8s/shop.yaml", SHOP);
     scene.write("k8s/settings.yaml", SETTINGS);
     scene
+}
+
+/// First the standby, then the active instance; nothing of them is left at their vendors.
+pub(crate) fn is_destroyed(scene: &Scene, active: &str) {
+    let standby = if active == "ovh" { "hetzner" } else { "ovh" };
+    for instance in [standby, active] {
+        let cluster = format!("honeydue-{instance}");
+        let command = ["destroy", "--provider", instance, "--confirm", &cluster, "--allow-active"];
+        scene.honey(&command[..if instance == active { 6 } else { 5 }]).done();
+    }
+    let left = scene.vendor("hetzner", "GET", "/v1/servers", None);
+    assert_eq!(left["servers"], Value::Array(Vec::new()), "{left:#}");
+    assert!(scene.workers().is_empty(), "{:?}", scene.workers());
+    scene.call_log_is_clean();
 }
