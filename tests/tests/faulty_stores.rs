@@ -83,3 +83,17 @@ async fn a_state_that_is_said_to_be_written_is_there() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_state_is_written_through_a_pooler_that_is_late_or_stands_still() {
+    let store = database::open_pooled().await;
+    let shared = Shared::open(&store.home).unwrap();
+    shared.begin().await.unwrap();
+    let (ours, theirs) = (shared.store(Options::new("ann@here")), shared.store(Options::new("bob@there")));
+    let mut state = State::empty("shop");
+    for fault in [Fault::Late, Fault::Freezes] {
+        store.faults.arm(fault, 1);
+        ours.save(&mut state).await.unwrap();
+        assert_eq!(theirs.load().await.unwrap().unwrap(), state, "{fault:?}");
+    }
+}

@@ -153,4 +153,9 @@ impl Pooler {
     pub fn url(&self) -> String {
         format!("postgres://postgres@127.0.0.1:{}/postgres", self.0.port)
     }
+
+    /// It answers nobody until it is told to go on.
+    pub fn freeze(&self, frozen: bool) {
+        self.0.freeze(frozen);
+    }
 }

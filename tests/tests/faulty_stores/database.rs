@@ -1,6 +1,7 @@
 //! The real `PostgreSQL`, behind connections that know its protocol as far as it takes to answer one statement otherwise.
 
 use std::{
+    any::Any,
     io,
     net::Ipv4Addr,
     sync::{Arc, Mutex, PoisonError},
@@ -8,7 +9,7 @@ use std::{
 };
 
 use honey_model::Secret;
-use honey_parts::Postgres;
+use honey_parts::{Pooler, Postgres};
 use honey_state::{Database, Home};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -27,14 +28,25 @@ type Known = Arc<Mutex<Answers<Vec<u8>>>>;
 pub(crate) async fn open() -> FaultyStore {
     let server = Arc::new(Postgres::start().unwrap());
     let frozen = Arc::clone(&server);
-    let faults = Faults::new(move |stands| frozen.freeze(stands));
-    let own = server.url().replace("postgres://postgres@", "").replace("/postgres", "");
+    reached_at(server.url(), Faults::new(move |stands| frozen.freeze(stands)), server).await
+}
+
+/// The same with a pooler in front of it. It is the pooler that stands still.
+pub(crate) async fn open_pooled() -> FaultyStore {
+    let server = Postgres::start().unwrap();
+    let pooler = Arc::new(Pooler::start(&server).unwrap());
+    let frozen = Arc::clone(&pooler);
+    reached_at(pooler.url(), Faults::new(move |stands| frozen.freeze(stands)), (pooler, server)).await
+}
+
+async fn reached_at(url: String, faults: Arc<Faults>, served: impl Any) -> FaultyStore {
+    let own = url.replace("postgres://postgres@", "").replace("/postgres", "");
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let url = format!("{}?sslmode=disable", server.url().replace(&own, &address));
+    let url = format!("{}?sslmode=disable", url.replace(&own, &address));
     let database = Database { url: Secret::new(url), project: "shop".to_owned() };
     tokio::spawn(serve(listener, own, Arc::clone(&faults)));
-    FaultyStore::new(faults, Home::Database(database), server)
+    FaultyStore::new(faults, Home::Database(database), served)
 }
 
 async fn serve(listener: TcpListener, database: String, faults: Arc<Faults>) {
