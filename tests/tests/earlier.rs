@@ -70,6 +70,9 @@ fn two_clusters_are_gone_on_with_and_destroyed() {
     if std::env::var_os("UPDATE").is_some() {
         copy(today.path(), &free_folder());
     }
+    for what in ["settled", "moving", "failing-over", "replacing", "restoring"] {
+        assert!(!frozen(what).is_empty(), "no `{what}` is frozen: `UPDATE=1` freezes today's");
+    }
     for time in times {
         println!("{}", time.display());
         settled(&time);

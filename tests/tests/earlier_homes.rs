@@ -168,6 +168,7 @@ fn a_shared_state_is_gone_on_with_in_a_bucket_and_in_a_database() {
             );
             copy(&today.path().join(home), &newest);
         }
+        assert!(!frozen(home).is_empty(), "no `{home}` is frozen: `UPDATE=1` freezes today's");
         for time in frozen(home).into_iter().chain([today.path().to_owned()]) {
             println!("{}", time.display());
             is_gone_on_with(home, &time.join(home));
