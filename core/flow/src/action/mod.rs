@@ -6,6 +6,7 @@
 //! | `procedure` | runs of steps that are no plan |
 //! | `unfinished` | the run that was not finished, and the command that ends it |
 //! | `history` | what stands in the project's history |
+//! | `records` | the workloads that the state has |
 //! | `saved` | whether a saved plan still fits |
 //! | `cluster_reasons` | what a plan says of fields that others own in a cluster |
 //! | `verify` | after an apply nothing may be left to do |
@@ -30,6 +31,7 @@ pub mod pod;
 pub mod procedure;
 pub mod public_address;
 pub mod readiness;
+mod records;
 pub mod recover;
 pub mod rehearsal;
 pub mod rollback;

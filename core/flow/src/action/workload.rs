@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::{
     history,
-    status::{object_of, workload},
+    records::{object_of, workload},
 };
 use crate::{FlowError, Session, phase::access};
 

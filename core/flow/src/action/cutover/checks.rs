@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::{CutoverPlan, Singleton, Source, effect::unplanned};
 use crate::{
     Session,
-    action::{status::workload, unfinished::ending},
+    action::{records::workload, unfinished::ending},
     epoch,
     image::differing::Images,
     phase::{containers, strays},

@@ -6,7 +6,7 @@ use honey_model::{
     text::{listed, visible},
 };
 
-use crate::action::status::workload;
+use crate::action::records::workload;
 
 /// Names that one message has.
 const NAMED: usize = 3;

@@ -4,7 +4,7 @@ use honey_model::{Active, Diagnostic, State, codes};
 use honey_rules::singleton;
 
 use super::{CUTOVER_VERSION, CutoverPlan, Singleton, Source, names::dns_move};
-use crate::{FlowError, Session, action::status::workload};
+use crate::{FlowError, Session, action::records::workload};
 
 /// The active instance, where a cutover from it to `to` makes sense.
 ///

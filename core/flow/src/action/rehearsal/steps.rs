@@ -17,7 +17,7 @@ use crate::{
     Session,
     action::{
         cutover::{self, OutOfStep},
-        status::workload,
+        records::workload,
     },
     epoch,
     phase::{fence::power_control, servers::nodes, singleton_status},

@@ -8,7 +8,6 @@
 //! | `observe` | what one cluster says of itself |
 //! | `names` | where the public names lead |
 //! | `certificate` | how long the certificates behind them are good |
-//! | `records` | the workloads that the state has |
 //! | `alarms` | what is wrong, from all that was seen; pure |
 
 mod alarms;
@@ -16,7 +15,6 @@ mod certificate;
 mod names;
 mod observe;
 mod overview;
-mod records;
 #[cfg(test)]
 mod tests;
 
@@ -32,9 +30,6 @@ pub use certificate::Certificate;
 pub(super) use names::observe as observe_names;
 pub use names::{Names, RecordLine};
 pub use overview::{InstanceStatus, MachineLine, Status, Unfinished, WorkloadStatus};
-pub(super) use records::object_of;
-use records::of_scope;
-pub(crate) use records::workload;
 
 pub use crate::phase::singleton_status::SingletonStatus;
 

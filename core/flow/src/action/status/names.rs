@@ -8,9 +8,9 @@ use honey_model::{Address, Fault, FaultClass, State, codes};
 use honey_ports::CallContext;
 use serde::Serialize;
 
-use super::of_scope;
 use crate::{
     Session,
+    action::records::of_scope,
     phase::{capability::capability, service_binding::hints},
 };
 

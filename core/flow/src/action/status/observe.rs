@@ -14,9 +14,11 @@ use honey_ports::{
 };
 use serde_json::Value;
 
-use super::{InstanceStatus, MachineLine, WorkloadStatus, of_scope, workload};
+use super::{InstanceStatus, MachineLine, WorkloadStatus};
 use crate::{
-    Session, epoch,
+    Session,
+    action::records::{of_scope, workload},
+    epoch,
     instance::Role,
     phase::{
         access::renewed,

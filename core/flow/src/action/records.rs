@@ -13,17 +13,13 @@ pub(super) fn of_scope<'a>(
 
 /// The object of a recorded workload, and whether it is a singleton. Everything that works on, or again and again, is one: a stack
 /// may be a schedule alone. The schedule that honey gives each cluster for itself is none.
-pub(crate) fn workload(address: &Address, record: &Record) -> Option<(ObjectName, bool)> {
+pub(super) fn workload(address: &Address, record: &Record) -> Option<(ObjectName, bool)> {
     let found = object_of(address, record, &["Deployment", "StatefulSet", "DaemonSet", "CronJob"]);
     found.filter(|_| !notifier_addresses(address.scope()).contains(address))
 }
 
 /// The same of what is of one of these kinds.
-pub(in crate::action) fn object_of(
-    address: &Address,
-    record: &Record,
-    kinds: &[&str],
-) -> Option<(ObjectName, bool)> {
+pub(super) fn object_of(address: &Address, record: &Record, kinds: &[&str]) -> Option<(ObjectName, bool)> {
     let object = record.attributes.get("object").filter(|_| record.kind == KUBE_OBJECT)?;
     let kind = object["kind"].as_str().filter(|kind| kinds.contains(kind))?;
     let name = ObjectName {
