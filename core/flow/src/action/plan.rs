@@ -1,16 +1,15 @@
 //! `honey plan`: observes, compares and says what would be done. Changes nothing.
 
-use std::{borrow::Cow, collections::BTreeSet};
+mod phases;
+
+use std::collections::BTreeSet;
 
 use honey_config::schema::Conflicts;
-use honey_lowering::{
-    spec::{DRIVER, KUBECONFIG},
-    stays,
-};
-use honey_model::{
-    Active, Address, Desired, Diagnostic, Digest, MACHINE, Severity, State, codes, text::listed,
-};
-use honey_plan::{Action, Operation, Part, Plan, Purpose, Reason};
+use honey_lowering::{spec::KUBECONFIG, stays};
+use honey_model::{Active, Address, Desired, Diagnostic, Digest, Severity, State, codes, text::listed};
+use honey_plan::{Part, Plan, Purpose};
+
+use phases::Phases;
 
 use super::cluster_reasons;
 use crate::{
@@ -19,21 +18,16 @@ use crate::{
     objects,
     phase::{
         access::renewed,
-        another_project, another_vendor, create_first, entry, given_up_secret, half_made, k3s_changes,
-        k3s_parts,
-        keep_servers::keep_servers,
-        lost_cluster, lost_machine, lost_volumes, nodes,
-        observe::{ObservationResult, observe_part},
+        another_project, half_made, lost_volumes,
+        observe::ObservationResult,
         only,
         plan_options::PlanOptions,
         prepare::{self, Wanted},
-        processors, same_name, same_port, scaled_no_more, secrets, settings, shut_out, silenced, singletons,
-        size, start_fence, strays, strict_edge, taken, taken_out, unshown_certificate,
+        settings, singletons, start_fence, taken,
         upgraded::upgraded,
     },
     revision,
-    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, pooled, sessions, undefined, unmade},
-    while_off,
+    stack::sessions,
 };
 
 /// A plan with what it was made from.
@@ -166,7 +160,7 @@ async fn selected(
     }
 }
 
-/// Looks at what is wanted and plans the difference.
+/// Observes what is wanted and plans the difference, phase by phase.
 async fn compare(
     session: &Session,
     instance: &str,
@@ -175,120 +169,36 @@ async fn compare(
     part: Option<&Part>,
     state: &State,
 ) -> Result<(Plan, Desired, honey_model::Observed), FlowError> {
-    let known = with_begun(without(state, &wanted.kept), instance, &wanted.desired);
-    let known = given_up_secret::kept(known, &session.config, instance, &wanted.desired);
-    if let Some(part) = part {
-        Box::pin(secrets::check_part(session, instance, &wanted.desired, part, &known)).await?;
-    }
-    // Looking at a Secret makes what it lacks.
-    Box::pin(taken::recall(session, instance, state, Some(&wanted.desired), None)).await?;
+    let phases = Phases { session, instance, options, part, state };
     let digest = Digest::of(&wanted.desired.resources);
     let sizes = wanted.sizes;
+
+    // What there is.
+    let known = phases.known(&wanted.desired, &wanted.kept);
+    phases.check_secrets(&wanted.desired, &known).await?;
     let ObservationResult { mut observed, mut desired, mut diagnostics } =
-        observe_part(session, wanted.desired, &known, &options.replace, part).await;
-    size::explain(instance, sizes.servers.as_ref(), &mut diagnostics);
-    Box::pin(size::keep_given(session, instance, &sizes, &mut desired, &observed)).await?;
+        Box::pin(phases.observe(wanted.desired, &known, &sizes)).await?;
     let live = singletons::live(session, instance, &known, &observed).await;
-    let known = singletons::recall(&live, instance, &desired, part, known.clone(), &mut observed);
-    let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
-    lost_machine::recall(&schemas, &desired, &mut observed, &known);
-    lost_cluster::recall(instance, &desired, &mut observed, &known);
-    singletons::one_after_another(instance, &mut desired, &known);
-    singletons::after_the_guard(instance, &mut desired, &known);
-    nodes::order(instance, &mut desired, &observed, &known);
-    nodes::keep_names(instance, &mut desired, &observed, state);
-    same_name::succeed(&mut desired, &mut observed, &known);
-    let disabled = &session.config.cluster.k3s.servers.disable;
-    same_port::succeed(instance, &mut desired, &known, disabled);
-    scaled_no_more::succeed(instance, &mut desired, &known);
-    let known = if options.revision.is_some() {
-        revision::without_data(known, &desired, &observed, &options.allow_destroy)
-    } else {
-        known
-    };
-    create_first::order(instance, &mut desired, &observed, &known, disabled);
+    let known = phases.recall(&live, &desired, &mut observed, known);
+
+    // In which order it may change.
+    let known = phases.order(&mut desired, &mut observed, known);
     Box::pin(lost_volumes::held(session, instance, &desired, &mut observed, &known)).await;
+
+    // What stands against that.
     diagnostics.extend(wanted.diagnostics);
-    diagnostics.extend(strays::seen(&observed, &desired));
-    diagnostics.extend(same_name::refuse_two(&desired));
-    diagnostics.extend(shut_out::check(session, instance, &desired, &observed).await);
-    diagnostics.extend(silenced::refuse_start(state, instance, &observed));
-    diagnostics.extend(processors::check(session, instance, &desired, &observed, state, &sizes).await);
-    diagnostics.extend(unmade::check(session, instance, &desired, state).await);
-    diagnostics.extend(old_traefik::check(session, instance, &desired, state).await);
-    diagnostics.extend(undefined::check(session, instance, &desired, state).await);
-    diagnostics.extend(cut_off::check(&session.config, instance, &desired));
-    diagnostics.extend(own_registry::check(&session.config, instance, &desired));
-    diagnostics.extend(ipv4_only::check(&session.config, instance, &desired, &observed));
-    diagnostics.extend(another_vendor::refuse(instance, &desired, &observed, state));
-    diagnostics.extend(another_vendor::shared(&desired, &observed, state));
-    diagnostics.extend(another_vendor::unseen(&schemas, &desired, &observed, state, &options.allow_destroy));
-    diagnostics.extend(strict_edge::too_early(&session.config, &desired, &observed));
-    diagnostics.extend(strict_edge::bared(&session.config, instance, &desired, state));
-    if part.is_none() {
-        diagnostics.extend(k3s_parts::unknown(disabled));
-        diagnostics.extend(strict_edge::left(&desired, state));
-        diagnostics.extend(unshown_certificate::check(&session.config, instance, &desired, &observed));
-        // It lists a zone: nobody waits for that where the certificate is there.
-        if unshown_certificate::is_awaited(&desired, &observed) {
-            diagnostics.extend(Box::pin(caa::check(session)).await);
-        }
-    }
-    let is_switched = k3s_changes::is_switched(session, instance, &desired, &observed, state).await;
-    diagnostics.extend(k3s_changes::refuse(instance, &desired, &observed, state, is_switched));
-    diagnostics.extend(
-        part.and_then(|part| k3s_changes::refuse_agent_first(instance, &desired, &observed, state, part)),
-    );
-    diagnostics.extend(k3s_changes::without_network(instance, &desired, &observed));
-    diagnostics.extend(k3s_changes::other_registries(session, instance, &desired, &observed, state).await);
-    taken_out::reset(&schemas, &mut desired, &observed, state);
-    diagnostics.extend(keep_servers(&schemas, instance, &mut desired, &observed, state, options));
+    diagnostics.extend(Box::pin(phases.check(&desired, &observed, &sizes)).await);
+    diagnostics.extend(phases.check_whole(&desired, &observed).await);
+    diagnostics.extend(Box::pin(phases.check_k3s(&desired, &observed)).await);
+    diagnostics.extend(phases.adjust(&mut desired, &observed));
+
+    // The operations, and what follows from them.
     let mut plan =
         decide(session, instance, Purpose::Apply, options, part, &desired, &observed, &known, diagnostics)?;
-    // `honey node replace` has asked already, before it took the node out.
-    let is_anew = |one: &&Operation| {
-        let wanted = desired.resources.get(&one.address);
-        one.action == Action::Replace
-            && !options.replace.contains(&one.address)
-            && wanted.is_some_and(|wanted| wanted.kind == MACHINE && !wanted.lifecycle.adopt)
-    };
-    let anew: Vec<Address> =
-        plan.operations.iter().filter(is_anew).map(|operation| operation.address.clone()).collect();
-    for machine in &anew {
-        prepare::can_be_made_anew(session, instance, machine).await?;
-    }
-    if let Some(finding) = part.and_then(|_| singletons::beside(&live, &desired, &plan.operations)) {
-        return Err(FlowError::refused(finding));
-    }
-    while_off::explain(session, &mut plan, state);
-    let is_cluster_gone = lost_cluster::is_gone(instance, &desired, &observed.resources, state);
-    lost_volumes::explain(session, instance, &mut plan.operations, state, is_cluster_gone).await;
-    entry::decide(session, &mut plan, &desired, &observed, state).await;
-    let pooled = pooled::check(&schemas, instance, &desired, &plan.operations).into_iter();
-    plan.diagnostics.extend(pooled.filter(|one| !session.config.diagnostics.acknowledges(one)));
-    if options.revision.is_none() {
-        let undone = revision::undone(&plan, state);
-        plan.diagnostics.extend(undone.filter(|one| !session.config.diagnostics.acknowledges(one)));
-    }
-    for operation in plan.operations.iter_mut().filter(|one| one.action == Action::Create) {
-        if state.begun.contains_key(&operation.address) {
-            operation.reasons.push(Reason::Begun);
-        }
-    }
-    let images = session.images.exact().await;
-    let crate::phase::order::Sizes { servers: machine, agents: agent } = sizes;
-    let plan = Plan {
-        ahead_of_active: options.ahead_of_active,
-        as_standby: session.elsewhere.get().is_some(),
-        images,
-        machine,
-        agent,
-        wanted: Some(digest),
-        rollback: options.revision.as_ref().map(|name| name.number),
-        // What a rollback is about, it says itself.
-        only: plan.only.filter(|_| options.revision.is_none()),
-        ..plan
-    };
+    Box::pin(phases.check_operations(&plan, &desired, &live)).await?;
+    Box::pin(phases.explain(&mut plan, &desired, &observed)).await;
+    phases.annotate(&mut plan, &desired);
+    let plan = phases.with_inputs(plan, sizes, digest).await;
     Ok((plan, desired, observed))
 }
 
@@ -298,31 +208,6 @@ fn refuse(findings: Vec<Diagnostic>) -> Result<Vec<Diagnostic>, FlowError> {
         true => Err(FlowError::Diagnostics(findings)),
         false => Ok(findings),
     }
-}
-
-/// The state without records that are nobody's to touch: what is recorded and
-/// not wanted would be an orphan.
-fn without<'a>(state: &'a State, kept: &BTreeSet<Address>) -> Cow<'a, State> {
-    if kept.is_empty() {
-        return Cow::Borrowed(state);
-    }
-    let mut state = state.clone();
-    state.resources.retain(|address, _| !kept.contains(address));
-    Cow::Owned(state)
-}
-
-/// The state with what a run that was given up had begun to make, at a vendor or in the cluster, and nobody wants any more: like
-/// any other orphan it is looked at and deleted. What is wanted is found by its marks or its name, or gone on with.
-fn with_begun<'a>(state: Cow<'a, State>, instance: &str, desired: &Desired) -> Cow<'a, State> {
-    let at_vendors = state.begun_records().filter(|(_, record)| record.driver != DRIVER);
-    let all = at_vendors.chain(half_made::records(&state, instance));
-    let left: Vec<_> = all.filter(|(address, _)| !desired.resources.contains_key(address)).collect();
-    if left.is_empty() {
-        return state;
-    }
-    let mut state = state.into_owned();
-    state.resources.extend(left);
-    Cow::Owned(state)
 }
 
 /// The state as if every release had recorded which objects their authors want kept: nothing is applied for that alone.
