@@ -88,8 +88,8 @@ impl Kind for KubeSecret {
         let mut attributes = raw.clone();
         attributes["type"] = live.get("type").cloned().unwrap_or(Value::Null);
         attributes["labels"] = kept(&desired.labels, &live, "labels");
-        if raw.get("annotations").is_some() {
-            attributes["annotations"] = kept(&desired.annotations, &live, "annotations");
+        if let Some(annotations) = &desired.annotations {
+            attributes["annotations"] = kept(annotations, &live, "annotations");
         }
         attributes["data"] = self.compare(&desired, live.get("data")).await?;
         if desired.immutable {
@@ -197,8 +197,8 @@ fn object_with(desired: &spec::KubeSecret, data: Map<String, Value>) -> Value {
         "type": desired.secret_type,
         "data": data,
     });
-    if !desired.annotations.is_empty() {
-        object["metadata"]["annotations"] = json!(desired.annotations);
+    if let Some(annotations) = desired.annotations.as_ref().filter(|all| !all.is_empty()) {
+        object["metadata"]["annotations"] = json!(annotations);
     }
     if desired.immutable {
         object["immutable"] = json!(true);

@@ -127,7 +127,9 @@ pub fn restored(
     for (address, RecordedObject { object, after, .. }) in secrets {
         // What honey wrote it reads.
         let Ok(secret) = serde_json::from_value::<KubeSecret>(object.clone()) else { continue };
-        let secret = KubeSecret { kubeconfig: kubeconfig_output(instance), ..secret };
+        // Also where it had none: one that was added since goes.
+        let annotations = Some(secret.annotations.unwrap_or_default());
+        let secret = KubeSecret { kubeconfig: kubeconfig_output(instance), annotations, ..secret };
         let KubeSecret { name, namespace, annotations, data, .. } = &secret;
         let metadata = json!({ "name": name, "namespace": namespace, "annotations": annotations });
         let written = json!({ "kind": "Secret", "metadata": metadata, "data": data });

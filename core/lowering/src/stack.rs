@@ -206,7 +206,7 @@ impl Lowering<'_> {
             name: name.to_owned(),
             secret_type: secret.secret_type.clone(),
             labels: [("app.kubernetes.io/managed-by".to_owned(), "honey".to_owned())].into(),
-            annotations: BTreeMap::new(),
+            annotations: None,
             immutable: false,
             data,
         };
@@ -292,17 +292,16 @@ fn secret_of_manifests(instance: &str, rendered: &Value, object: &Value) -> Opti
         name: object["metadata"]["name"].as_str()?.to_owned(),
         secret_type: object["type"].as_str().unwrap_or("Opaque").to_owned(),
         labels: texts("labels"),
-        annotations: texts("annotations"),
+        // Also where it has none: one that is taken out goes.
+        annotations: Some(texts("annotations")),
         immutable: object["immutable"] == true,
         data: data.iter().map(|(key, value)| (key.clone(), value.clone())).collect(),
     })
 }
 
-/// A `Secret` of the manifests as it is wanted. It says its annotations also where it has none: one that is taken out goes.
+/// A `Secret` of the manifests as it is wanted.
 pub(super) fn manifest_secret(address: Address, secret: &spec::KubeSecret) -> Resource {
-    let mut wanted = own(address, KUBE_SECRET, secret, "stack");
-    wanted.desired["annotations"] = json!(secret.annotations);
-    wanted
+    own(address, KUBE_SECRET, secret, "stack")
 }
 
 /// The object with its effective namespace written out, so that one object has one address. `home` is that of an object which

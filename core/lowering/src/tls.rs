@@ -66,7 +66,7 @@ impl Lowering<'_> {
             name: tls.secret.clone(),
             secret_type: "kubernetes.io/tls".to_owned(),
             labels: [("app.kubernetes.io/managed-by".to_owned(), "honey".to_owned())].into(),
-            annotations: BTreeMap::new(),
+            annotations: None,
             immutable: false,
             data: BTreeMap::from([
                 ("tls.crt".to_owned(), reference(&certificate_address(), "/certificate")),

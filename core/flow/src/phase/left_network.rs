@@ -14,7 +14,7 @@ pub(super) fn recall(
     written: &Value,
     wanted: &Value,
     found: &mut Found,
-) -> Option<Value> {
+) -> Option<Map<String, Value>> {
     let network = &wanted["network"];
     // One that honey makes is its network also when it has to be made again, with another id.
     let is_made = as_reference(written).is_some_and(|made| record.dependencies.contains(&made.address));
@@ -31,7 +31,7 @@ pub(super) fn recall(
             lost.insert(name.to_owned(), recorded.clone());
         }
     }
-    (!lost.is_empty()).then_some(Value::Object(lost))
+    (!lost.is_empty()).then_some(lost)
 }
 
 #[cfg(test)]
@@ -54,7 +54,7 @@ mod tests {
         let record = Record::of_found("machine", "vendor", &before, vec![made.clone()]);
         let recall_of = |written: &Value, wanted: &Value, mut found: Found| {
             let lost = recall(&schema, &record, written, &json!({ "network": wanted }), &mut found);
-            (lost, found.outputs["private_ipv4"].clone())
+            (lost.map(Value::Object), found.outputs["private_ipv4"].clone())
         };
         let recalled = |wanted: Value, found: Found| recall_of(&wanted, &wanted, found);
         let detached = || machine(Value::Null, Value::Null);

@@ -8,7 +8,7 @@ use std::{
 };
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use honey_lowering::spec::{KUBE_OBJECT, KUBECONFIG};
+use honey_lowering::spec::{KUBE_OBJECT, KUBECONFIG, RestoringMachine};
 use honey_model::{
     Address, Desired, Fault, FaultClass, Found, Observation, Observed, Ownership, Record, Resource, State,
     codes, value,
@@ -368,8 +368,8 @@ async fn read_wanted(
     };
     // References stay in the plan, so that apply fills them in by itself.
     let mut desired = put_references_back(checked.desired, &wanted.desired);
-    if let Some(lost) = lost {
-        desired["restore"] = lost;
+    if let Some(restore) = lost {
+        desired = serde_json::json!(RestoringMachine { settings: desired, restore });
     }
     let at = |finding: honey_model::Diagnostic| honey_model::Diagnostic {
         path: if finding.path.is_empty() {

@@ -22,9 +22,9 @@ pub struct KubeSecret {
     /// Labels.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
-    /// Annotations.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub annotations: BTreeMap<String, String>,
+    /// Its annotations: one that honey set and that is not among them goes. None: they are not compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub annotations: Option<BTreeMap<String, String>>,
     /// Its values never change; another Secret takes its place.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub immutable: bool,
