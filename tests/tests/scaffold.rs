@@ -1,4 +1,4 @@
-//! `honey plugin new` writes a plugin that builds, tests and keeps every law as
+//! `honey plugin new` writes a plugin that builds, tests and passes every check as
 //! it is, outside any workspace. The guide's test does so with a provider and
 //! the SDK that honey brings; here it is an integration and a checkout's SDK.
 //! What ARCHITECTURE.md says of adding to the core is done in a copy.

@@ -163,7 +163,7 @@ impl Setup {
                 return Err(SetupError::Wrong(format!("the kind `{}` has two examples", example.kind)));
             }
             if let Some(check) = example.except.keys().find(|check| crate::Check::parse(check).is_none()) {
-                return Err(SetupError::Wrong(format!("`except` of `{}`: no law `{check}`", example.kind)));
+                return Err(SetupError::Wrong(format!("`except` of `{}`: no check `{check}`", example.kind)));
             }
         }
         for route in &setup.vendor.routes {

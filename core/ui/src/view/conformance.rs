@@ -1,4 +1,4 @@
-//! What the conformance kit found: one line a law, and what broke it.
+//! What the conformance kit found: one line a check, and what broke it.
 
 use std::fmt::Write as _;
 
@@ -6,7 +6,7 @@ use honey_model::text::visible;
 
 use crate::{Role, Theme, table};
 
-/// How a law stands.
+/// How a check stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// It holds.
@@ -17,11 +17,11 @@ pub enum Verdict {
     NotChecked,
 }
 
-/// One law.
+/// One check.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// Its name.
-    pub law: String,
+    pub check: String,
     /// How it stands.
     pub verdict: Verdict,
     /// How often it was put to the test.
@@ -43,14 +43,14 @@ pub struct Report {
     pub heading: String,
     /// Numbers.
     pub summary: String,
-    /// Laws.
+    /// Checks.
     pub rows: Vec<Row>,
 }
 
-/// What each law promises.
-pub fn laws(laws: &[(&str, &str)], theme: &Theme) -> String {
+/// What each check promises.
+pub fn checks(checks: &[(&str, &str)], theme: &Theme) -> String {
     let rows: Vec<Vec<String>> =
-        laws.iter().map(|(name, promise)| vec![(*name).to_owned(), (*promise).to_owned()]).collect();
+        checks.iter().map(|(name, promise)| vec![(*name).to_owned(), (*promise).to_owned()]).collect();
     table::columns(&rows, 0, theme)
 }
 
@@ -59,7 +59,7 @@ pub fn report(report: &Report, theme: &Theme) -> String {
     let mut text = String::new();
     let heading = theme.paint(Role::Strong, &visible(&report.heading, 100));
     let _ = writeln!(text, "{heading}  {}", report.summary);
-    let widest = report.rows.iter().map(|row| row.law.len()).max().unwrap_or_default();
+    let widest = report.rows.iter().map(|row| row.check.len()).max().unwrap_or_default();
     for row in &report.rows {
         let word = match row.verdict {
             Verdict::Pass => theme.paint(Role::Good, "pass"),
@@ -70,7 +70,7 @@ pub fn report(report: &Report, theme: &Theme) -> String {
             Verdict::NotChecked => row.notes.first().map(|(_, why)| visible(why, 200)).unwrap_or_default(),
             _ => format!("{} times", row.tried),
         };
-        let _ = writeln!(text, "  {word}  {:widest$}  {about}", row.law);
+        let _ = writeln!(text, "  {word}  {:widest$}  {about}", row.check);
         for (kind, what) in &row.failures {
             let kind = if kind.is_empty() { String::new() } else { format!("{}: ", visible(kind, 60)) };
             let _ = writeln!(text, "          {kind}{}", visible(what, 600));
@@ -83,8 +83,8 @@ pub fn report(report: &Report, theme: &Theme) -> String {
     let failed = report.rows.iter().filter(|row| row.verdict == Verdict::Fail).count();
     let held = report.rows.iter().filter(|row| row.verdict == Verdict::Pass).count();
     let _ = match failed {
-        0 => writeln!(text, "{held} laws hold"),
-        _ => writeln!(text, "{held} laws hold, {failed} are broken"),
+        0 => writeln!(text, "{held} checks passed"),
+        _ => writeln!(text, "{held} checks passed, {failed} failed"),
     };
     text
 }

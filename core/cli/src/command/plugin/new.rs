@@ -1,4 +1,4 @@
-//! `honey plugin new`: a crate that builds, tests and keeps every law as it is,
+//! `honey plugin new`: a crate that builds, tests and passes every check as it is,
 //! with the SDK that this honey was built with beside it.
 
 use std::{
@@ -15,7 +15,7 @@ use crate::{
     failure::{Exit, Failure},
 };
 
-/// Begin a plugin of your own: a crate that builds and keeps every law as it is.
+/// Begin a plugin of your own: a crate that builds and passes every check as it is.
 #[derive(Args)]
 #[command(after_long_help = "\
 Examples:

@@ -14,7 +14,7 @@ use crate::{
     failure::{Exit, Failure},
 };
 
-/// Put a plugin to the test: the laws that every component keeps, against a stand-in vendor.
+/// Put a plugin to the test: the checks for every component, against a stand-in vendor.
 ///
 /// Runs any component with the real plugin host. `conformance.toml` beside plugin.toml
 /// describes the vendor and has one example for each kind; the vendor is served on loopback.
@@ -23,8 +23,8 @@ use crate::{
 Examples:
   honey plugin test .
   honey plugin test ./mine.wasm --conformance ./conformance.toml --json
-  honey plugin test . --law create-twice-makes-one
-  honey plugin test --laws                          # what each law promises")]
+  honey plugin test . --check create-twice-makes-one
+  honey plugin test --checks                        # what each check promises")]
 pub(crate) struct Arguments {
     /// The plugin's folder, or a `.wasm` file
     #[arg(value_name = "PATH", default_value = ".")]
@@ -32,26 +32,26 @@ pub(crate) struct Arguments {
     /// Vendor and examples [default: conformance.toml beside it]
     #[arg(long, value_name = "FILE")]
     pub(crate) conformance: Option<PathBuf>,
-    /// Only this law. May be repeated
-    #[arg(long, value_name = "NAME", value_parser = law)]
-    pub(crate) law: Vec<honey_conformance::Check>,
-    /// Only tell what each law promises
-    #[arg(long)]
-    pub(crate) laws: bool,
+    /// Only this check. May be repeated
+    #[arg(long, alias = "law", value_name = "NAME", value_parser = check_named)]
+    pub(crate) check: Vec<honey_conformance::Check>,
+    /// Only tell what each check promises
+    #[arg(long, alias = "laws")]
+    pub(crate) checks: bool,
     /// Only serve the stand-in vendor on this port of loopback, until Ctrl-C
-    #[arg(long, value_name = "PORT", conflicts_with = "laws")]
+    #[arg(long, value_name = "PORT", conflicts_with = "checks")]
     pub(crate) serve: Option<u16>,
 }
 
-fn law(name: &str) -> Result<honey_conformance::Check, String> {
-    honey_conformance::Check::parse(name).ok_or_else(|| "`honey plugin test --laws` lists them".to_owned())
+fn check_named(name: &str) -> Result<honey_conformance::Check, String> {
+    honey_conformance::Check::parse(name).ok_or_else(|| "`honey plugin test --checks` lists them".to_owned())
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
-    if arguments.laws {
-        let laws: Vec<(&str, &str)> =
+    if arguments.checks {
+        let checks: Vec<(&str, &str)> =
             Check::ALL.iter().map(|check| (check.name(), check.promise())).collect();
-        context.output.show(|theme| conformance::laws(&laws, theme), &json!(laws))?;
+        context.output.show(|theme| conformance::checks(&checks, theme), &json!(checks))?;
         return Ok(Exit::Done);
     }
     let folder = folder(&arguments.path);
@@ -71,7 +71,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             artifact: bytes,
             setup,
             simulator: Some(honey_lab_vendors::simulator(honey_lab_vendors::all)),
-            checks: arguments.law.clone(),
+            checks: arguments.check.clone(),
             cache: None,
         };
         let cancel = context.cancel.clone();
@@ -123,8 +123,8 @@ fn unusable(text: String, help: &str) -> Failure {
 
 /// The report as people see it.
 fn shown(report: &Report) -> conformance::Report {
-    let law = |row: &honey_conformance::Row| conformance::Row {
-        law: row.check.to_owned(),
+    let shown_row = |row: &honey_conformance::Row| conformance::Row {
+        check: row.check.to_owned(),
         verdict: match row.verdict {
             Verdict::Holds => conformance::Verdict::Pass,
             Verdict::Broken => conformance::Verdict::Fail,
@@ -145,6 +145,6 @@ fn shown(report: &Report) -> conformance::Report {
             report.requests,
             report.seconds
         ),
-        rows: report.checks.iter().map(law).collect(),
+        rows: report.checks.iter().map(shown_row).collect(),
     }
 }
