@@ -15,7 +15,7 @@ use crate::{
     table::{Node, Table},
 };
 
-/// The code of what could not be looked at.
+/// The code of what could not be read.
 const UNREADABLE: &str = codes::NOT_OBSERVABLE;
 
 /// The code of what is not there and cannot be made.
@@ -300,24 +300,21 @@ fn owned(
 }
 
 fn not_observed(node: &Node<'_>) -> Diagnostic {
-    Diagnostic::error(codes::NOT_OBSERVED, format!("{} was not looked at", node.address)).at(node.origin())
+    Diagnostic::error(codes::NOT_OBSERVED, format!("{} was not read", node.address)).at(node.origin())
 }
 
 fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
     // A plugin's own codes have no page.
     let cause = if fault.code.starts_with("HNY") { format!(" ({})", fault.code) } else { String::new() };
-    let (code, what) = if fault.says_absent() {
-        (NOT_OFFERED, "cannot be made")
-    } else {
-        (UNREADABLE, "could not be looked at")
-    };
+    let (code, what) =
+        if fault.says_absent() { (NOT_OFFERED, "cannot be made") } else { (UNREADABLE, "could not be read") };
     let mut diagnostic =
         Diagnostic::error(code, format!("{} {what}: {fault}{cause}", node.address)).at(node.origin());
     diagnostic.help.clone_from(&fault.help);
     diagnostic
 }
 
-/// One failure that kept several things from being looked at is told once, at the first of them.
+/// One failure that kept several things from being read is told once, at the first of them.
 pub(crate) fn fold_failures(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
     fn address(finding: &Diagnostic) -> Option<&str> {
         [UNREADABLE, NOT_OFFERED]

@@ -103,7 +103,7 @@ pub fn moved(plan: &Plan, observed: &Observed, state: &State) -> Vec<Moved> {
     let mut moved = Vec::new();
     for (address, before) in &plan.world {
         let now = observed.resources.get(address);
-        let after = now.map_or_else(|| "not looked at".to_owned(), fingerprint);
+        let after = now.map_or_else(|| "not read".to_owned(), fingerprint);
         if *before == after {
             continue;
         }
@@ -153,12 +153,12 @@ fn as_planned(operation: &Operation, found: &Found, observed: &Observed, state: 
 
 fn describe(operation: Option<&Operation>, before: &str, now: Option<&Observation>) -> String {
     match now {
-        None => "it was not looked at".to_owned(),
+        None => "it was not read".to_owned(),
         Some(Observation::Absent) => "it is gone".to_owned(),
-        Some(Observation::Deferred(_)) => "it cannot be looked at any more".to_owned(),
-        Some(Observation::Failed(fault)) => format!("it could not be looked at: {fault}"),
+        Some(Observation::Deferred(_)) => "it cannot be read any more".to_owned(),
+        Some(Observation::Failed(fault)) => format!("it could not be read: {fault}"),
         Some(Observation::Found(_)) if before == "absent" => "it exists now".to_owned(),
-        Some(Observation::Found(_)) if before == "deferred" => "it can be looked at now".to_owned(),
+        Some(Observation::Found(_)) if before == "deferred" => "it can be read now".to_owned(),
         Some(Observation::Found(found)) => {
             if let Some(operation) = operation
                 && operation.id.as_ref().is_some_and(|id| *id != found.id)

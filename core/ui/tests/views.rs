@@ -195,7 +195,7 @@ fn what_is_created_shows_what_was_chosen_for_it() {
     assert_eq!(text.matches(once).count(), 1, "{text}");
     let full = shown(&short, Detail { all_fields: true, unchanged: false });
     assert!(
-        full.contains("cannot be looked at before hetzner/kubeconfig/admin is there")
+        full.contains("cannot be read before hetzner/kubeconfig/admin is there")
             && full.contains("singleton: false")
             && full.contains("machine: known after")
     );

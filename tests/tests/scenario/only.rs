@@ -27,7 +27,7 @@ fn one_of_several_changes_is_applied_and_the_rest_waits() {
 
     let asked = scene.lab().call_log().calls().len();
     let planned = scene.honey(&["plan", "--only", API, "-o", "api.plan"]).done();
-    assert!(planned.stdout.contains("not looked at"), "{}", planned.seen());
+    assert!(planned.stdout.contains("not checked"), "{}", planned.seen());
     scene.honey(&["apply", "api.plan"]).done();
     let calls = scene.lab().call_log().calls();
     // Its registry is signed in to, and asked for its image.

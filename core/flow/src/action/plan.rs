@@ -101,7 +101,7 @@ pub(crate) async fn plan_as(
     Ok(Planned { plan, desired, observed, state })
 }
 
-/// Whether something could not be looked at.
+/// Whether something could not be read.
 fn is_unread<T>(made: &Result<T, FlowError>) -> bool {
     matches!(made, Err(FlowError::Diagnostics(found)) if found.iter().any(|one| one.code == codes::NOT_OBSERVABLE))
 }

@@ -130,7 +130,7 @@ fn recognised(revision: &RevisionSummary) -> String {
 fn part(only: &Only) -> String {
     let rest = match only.not_observed {
         0 => "nothing was left out".to_owned(),
-        count => format!("{} not looked at", counted(count, "other resource")),
+        count => format!("{} not checked", counted(count, "other resource")),
     };
     format!("only {}, and what it needs; {rest}", visible(&only.names.names().join(", "), 400))
 }
