@@ -15,7 +15,7 @@ pub struct Options {
     pub operator: String,
     /// Where events go.
     pub progress: Progress,
-    /// The wish to stop.
+    /// The request to stop.
     pub cancel: Cancel,
     /// Where compiled plugins and fetched stacks are kept from run to run; none: plugins nowhere, stacks beside the
     /// configuration.

@@ -123,8 +123,8 @@ impl Catalogue {
 
     /// Renders a Helm chart once: what it draws by lot is not refused. For who only looks at what it brings.
     #[must_use]
-    pub fn for_a_look(self) -> Self {
-        Self { release: Release { is_a_look: true, ..self.release }, ..self }
+    pub fn for_inspection(self) -> Self {
+        Self { release: Release { is_inspection: true, ..self.release }, ..self }
     }
 
     /// Whether it has no `catalogue.toml`: then the configuration says which images, singletons and namespace it has.

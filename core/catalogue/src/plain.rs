@@ -54,7 +54,7 @@ pub(crate) struct Release {
     /// What the stack itself has the cluster serve: versions, and kinds there.
     pub(crate) defined: Vec<String>,
     /// Whether nobody need prove that the chart draws nothing by lot.
-    pub(crate) is_a_look: bool,
+    pub(crate) is_inspection: bool,
 }
 
 /// Reads a folder, or one file of manifests.
@@ -204,7 +204,7 @@ fn kustomized(directory: &Path, release: &Release) -> Result<(String, bool), Dia
         }
     }
     let help = "set it in the kustomization, among the values of the chart, so that it stays";
-    let text = if release.is_a_look { build(&arguments)? } else { stable(|| build(&arguments), help)? };
+    let text = if release.is_inspection { build(&arguments)? } else { stable(|| build(&arguments), help)? };
     Ok((text, true))
 }
 
@@ -233,7 +233,7 @@ fn charted(
     let render = || run(&[("helm", &arguments)], &values, "a chart is rendered by `helm`: install it");
     let help =
         "set it under `[stack.parameters]`, by `${secret:NAME}` where it is a secret, so that it stays";
-    if release.is_a_look { render() } else { stable(render, help) }
+    if release.is_inspection { render() } else { stable(render, help) }
 }
 
 /// Rendered twice: what a chart draws by lot would change with every plan. `help` says where its values are set.

@@ -25,7 +25,7 @@ use crate::{
 pub(crate) struct Context {
     /// Where to write.
     pub(crate) output: Output,
-    /// The operator's wish to stop.
+    /// The operator's request to stop.
     pub(crate) cancel: Cancel,
     /// How much to log: 0 is warnings.
     pub(crate) verbose: u8,

@@ -63,7 +63,7 @@ pub(crate) fn time_to_end(pods: &[Value]) -> Duration {
     LIMIT.max(Duration::from_secs(longest).saturating_add(SPARE))
 }
 
-/// Whether a workload that was stopped makes no pod any more. The API has the wish at once; until its controllers have seen it,
+/// Whether a workload that was stopped makes no pod any more. The API has the change at once; until its controllers have seen it,
 /// they may still replace a pod that has ended by itself.
 async fn rests(cluster: &dyn Cluster, context: &CallContext, name: &ObjectName) -> Result<bool, Fault> {
     let Some(live) = cluster.get(context, name).await? else { return Ok(true) };

@@ -67,7 +67,7 @@ pub struct Run<'a> {
     pub limits: Limits,
     /// How often again.
     pub retry: Retry,
-    /// The operator's wish to stop. Also set when the lock is lost.
+    /// The operator's request to stop. Also set when the lock is lost.
     pub cancel: Cancel,
     /// Who is told.
     pub progress: Progress,

@@ -30,7 +30,7 @@ pub struct Surroundings<'a> {
     pub lock: &'a dyn Lock,
     /// Who is told.
     pub progress: &'a Progress,
-    /// The operator's wish to stop.
+    /// The operator's request to stop.
     pub cancel: &'a Cancel,
 }
 

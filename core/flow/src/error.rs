@@ -6,7 +6,7 @@ use honey_plan::Operation;
 /// An action that did not do what it was asked for.
 #[derive(Debug, thiserror::Error)]
 pub enum FlowError {
-    /// The configuration, the plan or the operator's wish is not acceptable.
+    /// The configuration, the plan or the operator's request is not acceptable.
     #[error("{}", summary(.0))]
     Diagnostics(Vec<Diagnostic>),
     /// Something outside failed.

@@ -3,6 +3,7 @@
 
 mod acme;
 pub(crate) mod caa;
+mod chart_capabilities;
 mod components;
 pub(crate) mod cut_off;
 mod elsewhere;
@@ -26,7 +27,6 @@ mod rendering;
 mod secrets;
 pub(crate) mod sessions;
 mod sources;
-mod told;
 pub(crate) mod undefined;
 pub(crate) mod unmade;
 
@@ -226,7 +226,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
 /// The main source with what a Helm chart is told of its release.
 fn released(session: &Session, stack: &Stack, catalogue: Catalogue) -> Catalogue {
     let name = stack.release.as_ref().unwrap_or(&session.config.project.name);
-    told::of_cluster(catalogue.released(name, &stack.namespace), &session.config.cluster.k3s)
+    chart_capabilities::of_cluster(catalogue.released(name, &stack.namespace), &session.config.cluster.k3s)
 }
 
 /// The stack as manifests and configuration have it.

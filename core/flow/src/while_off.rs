@@ -231,7 +231,7 @@ impl WhileOff {
         }
     }
 
-    /// Done already counts as done. The operator's wish to stop waits: a machine that is still going off
+    /// Done already counts as done. The operator's request to stop waits: a machine that is still going off
     /// cannot be switched on.
     async fn switch(&self, context: &CallContext, id: &str, on: bool) -> Result<(), Fault> {
         let context = &CallContext { cancel: Cancel::default(), ..context.clone() };

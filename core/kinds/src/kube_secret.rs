@@ -218,7 +218,7 @@ fn frozen(live: &Value, changes: bool, stays: bool) -> Option<String> {
     is_refused.then(|| "it cannot be changed in place: it is immutable".to_owned())
 }
 
-/// The fields that honey applied, as the API's books have them.
+/// The fields that honey applied, as its managed fields have them.
 fn ours(live: &Value) -> impl Iterator<Item = &Value> {
     let owners = live["metadata"]["managedFields"].as_array().into_iter().flatten();
     let ours = owners.filter(|entry| entry["manager"] == FIELD_MANAGER && entry["operation"] == "Apply");

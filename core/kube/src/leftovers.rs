@@ -23,9 +23,9 @@ pub(crate) struct Before<'a> {
 /// What honey had applied of a part of an object.
 #[derive(Clone, Copy)]
 struct Ours<'a> {
-    /// By the API's books.
+    /// By the managed fields.
     fields: Option<&'a Value>,
-    /// By honey's record: who changes a field by hand has it then by the API's books, and honey has it no more.
+    /// By honey's record: who changes a field by hand has it then by the managed fields, and honey has it no more.
     applied: Option<&'a Value>,
 }
 

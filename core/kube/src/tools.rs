@@ -1,4 +1,4 @@
-//! Tools that write an object at somebody's word and look after nothing afterwards, as the API's books have them. Pure.
+//! Tools that write an object at somebody's word and look after nothing afterwards, as its managed fields have them. Pure.
 
 use honey_model::kubernetes::is_by_hand;
 use serde_json::Value;

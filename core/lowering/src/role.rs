@@ -5,7 +5,7 @@ use honey_rules::singleton;
 use serde_json::Value;
 
 /// Records who is active. The singletons of an instance that was a standby are recorded as it is to run them: that they rested
-/// was its role's wish, and no manifest's. Starts nothing.
+/// came from its role, and from no manifest. Starts nothing.
 pub fn name_active(state: &mut State, active: Active) {
     if let Active::Instance { name, .. } = &active {
         let before: &State = state;

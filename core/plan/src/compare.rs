@@ -94,9 +94,9 @@ pub(crate) fn compare_found(
     changes
 }
 
-/// Fields with a secret that is told anew, by name with the resource that it is told of: what was found has the one before. What
+/// Fields with a secret that its vendor issues anew, by name with the resource that it is for: what was found has the one before. What
 /// is never compared, or cannot be changed in place, stays as it is.
-pub(crate) fn told_anew(
+pub(crate) fn reissued(
     schema: &KindSchema,
     desired: &Value,
     secrets: &HashMap<&str, &Address>,

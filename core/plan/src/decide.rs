@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::{
     Action, FieldChange, Operation, Reason,
-    compare::{Lookup, Resolution, all_fields, compare, compare_found, told_anew},
+    compare::{Lookup, Resolution, all_fields, compare, compare_found, reissued},
     reason::Stays,
     table::{Node, Table},
 };
@@ -167,9 +167,9 @@ pub(crate) fn seen_through(node: &Node<'_>, decision: Decision, state: &State) -
     }
 }
 
-/// The secrets that a vendor told of a resource when it was made: its plugin keeps them under its own name, and names them among
+/// The secrets that a vendor issued for a resource when it was made: its plugin keeps them under its own name, and names them among
 /// the outputs.
-pub(crate) fn told_once<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
+pub(crate) fn issued_secrets<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
     let plugin = node.driver();
     let is_kept = move |text: &&str| text.strip_prefix(plugin).is_some_and(|rest| rest.starts_with('.'));
     let outputs = node.record.into_iter().filter_map(|record| record.outputs.as_object()).flatten();
@@ -177,14 +177,14 @@ pub(crate) fn told_once<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
 }
 
 /// What has such a secret of a resource that this plan makes anew is as wanted only until then.
-pub(crate) fn until_told_anew(
+pub(crate) fn until_reissued(
     node: &Node<'_>,
     decision: Decision,
     secrets: &HashMap<&str, &Address>,
 ) -> Decision {
     let changes = match (&decision, node.wanted, node.schema) {
         (Decision::Keep, Some(wanted), Some(schema)) if !secrets.is_empty() => {
-            told_anew(schema, &wanted.desired, secrets)
+            reissued(schema, &wanted.desired, secrets)
         }
         _ => Vec::new(),
     };

@@ -123,10 +123,10 @@ fn decide_apply<'a>(
         match decision {
             Ok(decision) => {
                 let decision = decide::seen_through(node, decision, input.state);
-                let decision = decide::until_told_anew(node, decision, &secrets);
+                let decision = decide::until_reissued(node, decision, &secrets);
                 let decision = decide::anew(node, decision, &input.options.replace);
                 if matches!(decision.action(), Some(Action::Create | Action::Replace)) {
-                    secrets.extend(decide::told_once(node).map(|name| (name, node.address)));
+                    secrets.extend(decide::issued_secrets(node).map(|name| (name, node.address)));
                 }
                 decisions[*number as usize] = decision;
             }

@@ -75,7 +75,7 @@ pub struct CallContext {
     pub address: Address,
     /// The whole time this call may take, retries included.
     pub deadline: Duration,
-    /// The operator's wish to stop.
+    /// The operator's request to stop.
     pub cancel: Cancel,
     /// Who is told what goes on.
     pub progress: Progress,

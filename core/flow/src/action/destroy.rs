@@ -29,7 +29,7 @@ use super::plan::{Planned, decide};
 use crate::{
     FlowError, Session, epoch,
     phase::{
-        controllers_made, half_made, lost_machine::inside, observe::observe, plan_options::PlanOptions,
+        abandoned, controllers_made, lost_machine::inside, observe::observe, plan_options::PlanOptions,
         secrets,
     },
 };
@@ -104,7 +104,7 @@ async fn with_unrecorded(session: &Session, instance: &str, mut state: State) ->
     state.resources.extend(unrecorded(session, instance, &state).await?);
     // The configuration may have it no more.
     let at_vendors = state.begun_records().filter(|(_, record)| record.driver != DRIVER);
-    let begun: Vec<_> = at_vendors.chain(half_made::records(&state, instance)).collect();
+    let begun: Vec<_> = at_vendors.chain(abandoned::records(&state, instance)).collect();
     state.resources.extend(begun);
     Ok(state)
 }

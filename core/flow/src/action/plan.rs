@@ -17,8 +17,9 @@ use crate::{
     image::differing::Images,
     objects,
     phase::{
+        abandoned,
         access::renewed,
-        another_project, half_made, lost_volumes,
+        another_project, lost_volumes,
         observe::ObservationResult,
         only,
         plan_options::PlanOptions,
@@ -68,7 +69,7 @@ pub(crate) async fn plan_as(
     let mut state = upgraded(session, with_kept(state)).await?;
     if options.revision.is_some() {
         // A revision has nothing of them: they go like all that came after it.
-        let left = half_made::records(&state, instance);
+        let left = abandoned::records(&state, instance);
         state.resources.extend(left);
     }
     settings::check(session, instance, active, options).await?;

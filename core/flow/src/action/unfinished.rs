@@ -12,7 +12,7 @@ use honey_ports::{CallContext, Event, store::StateStore};
 use serde::Serialize;
 
 use super::cutover;
-use crate::{FlowError, Session, phase::half_made};
+use crate::{FlowError, Session, phase::abandoned};
 
 /// Goes on with any plan but a rotation.
 pub(crate) const RESUME: &str = "honey apply --resume";
@@ -149,7 +149,7 @@ pub(crate) async fn abandon(session: &Session, run: &str) -> Result<(), FlowErro
         if let Some(plan) = ledger.plan() {
             let mut state = honey_engine::resume::state(plan, Some(session.state().await?), &ledger)?;
             honey_engine::resume::remember_begun(&mut state, &ledger);
-            half_made::remember(&mut state, &ledger);
+            abandoned::remember(&mut state, &ledger);
             store.save(&mut state).await?;
             uncordon(session, &plan.instance, &ledger).await;
         }

@@ -11,7 +11,7 @@ use crate::{FlowError, Session, applied::Verified, objects, phase::plan_options:
 /// How long the API of a cluster that was just changed may be away: a server that joined restarts others' etcd.
 const API_LIMIT: Duration = Duration::from_mins(1);
 
-/// Plans again after an apply, with the same wishes. Nothing may be left to do.
+/// Plans again after an apply, with the same options. Nothing may be left to do.
 ///
 /// # Errors
 /// `Unverified` with what is still to do; else those of [`plan`].

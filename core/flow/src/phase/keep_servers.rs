@@ -157,7 +157,7 @@ mod tests {
         Address::of(&["a", "machine", &format!("node-{node}")])
     }
 
-    /// A cluster of three that was made with the size `s`, and what becomes of the wish for another one.
+    /// A cluster of three that was made with the size `s`, and what becomes of the request for another one.
     fn planned(
         size: &str,
         outputs: &Value,

@@ -1,5 +1,6 @@
 //! Steps that several actions share, one file each.
 
+pub(crate) mod abandoned;
 pub mod access;
 mod another_group;
 pub mod another_machine;
@@ -17,7 +18,6 @@ pub mod estimate;
 pub mod fence;
 pub mod fresh;
 pub(crate) mod given_up_secret;
-pub(crate) mod half_made;
 mod held;
 pub(crate) mod k3s_changes;
 mod k3s_order;

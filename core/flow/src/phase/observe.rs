@@ -321,7 +321,7 @@ async fn read_wanted(
     let resolved = value::resolve(&wanted.desired, &|earlier| outputs.get(earlier));
     let mut checked = driver.check(&wanted.kind, &resolved.value).await?;
     if wanted.kind == KUBE_OBJECT {
-        checked.desired = told_apart(checked.desired, &resolved.unknown);
+        checked.desired = with_unknown_references(checked.desired, &resolved.unknown);
     }
     let id = record.filter(|record| record.kind == wanted.kind && record.driver == wanted.driver);
     let target = Target {
@@ -400,7 +400,7 @@ async fn in_its_place(
 }
 
 /// The same value with references where something is not known yet: in a manifest `null` is a value like any other.
-fn told_apart(mut resolved: Value, unknown: &[(String, value::Reference)]) -> Value {
+fn with_unknown_references(mut resolved: Value, unknown: &[(String, value::Reference)]) -> Value {
     for (at, missing) in unknown {
         if let Some(place) = resolved.pointer_mut(at) {
             *place = value::reference(&missing.address, &missing.pointer);
@@ -466,7 +466,7 @@ fn has_reference(value: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{put_references_back, told_apart};
+    use super::{put_references_back, with_unknown_references};
     use honey_model::{
         Address,
         value::{reference, resolve},
@@ -497,7 +497,7 @@ mod tests {
             json!({"data": {"a/b": address, "url": {"$concat": ["https://", address]}, "none": null}});
         let resolved = resolve(&written, &|_| None);
         assert_eq!(
-            told_apart(resolved.value, &resolved.unknown),
+            with_unknown_references(resolved.value, &resolved.unknown),
             json!({"data": {"a/b": address, "url": address, "none": null}})
         );
     }

@@ -179,7 +179,7 @@ async fn entry(session: &Session, instance: &str, place: &str) -> Result<Option<
     Ok(bytes.map(|bytes| (Secret::new(bytes), is_honeys(&live, key))))
 }
 
-/// Whether a key of a Secret is as honey applied it, by the API's own books: somebody may have put a placeholder there.
+/// Whether a key of a Secret is as honey applied it, by its managed fields: somebody may have put a placeholder there.
 fn is_honeys(live: &Value, key: &str) -> bool {
     let mut owners = live["metadata"]["managedFields"].as_array().into_iter().flatten();
     owners.any(|entry| {

@@ -25,7 +25,7 @@ use honey_model::{
 use honey_rules::lease;
 use serde_json::Value;
 
-use crate::{FlowError, Session, phase::half_made, stack::has_label};
+use crate::{FlowError, Session, phase::abandoned, stack::has_label};
 
 pub(crate) use concerns::concerns;
 pub use difference::difference;
@@ -115,7 +115,7 @@ pub(crate) async fn before_current(session: &Session, instance: &str) -> Result<
 pub(crate) async fn before_given_up(session: &Session, instance: &str) -> Result<Option<u64>, Fault> {
     let state = session.state().await?;
     // A rollback that was given up is brought to its end.
-    if state.rolled_back.contains_key(instance) || !half_made::is_any(&state, instance) {
+    if state.rolled_back.contains_key(instance) || !abandoned::is_any(&state, instance) {
         return Ok(None);
     }
     let now = current(session, &state, instance).await?;

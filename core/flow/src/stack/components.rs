@@ -6,7 +6,7 @@ use honey_catalogue::{DEFINITIONS, Declaration, RenderedObject, doubled};
 use honey_config::schema::{Component, K3s, Stack};
 use honey_model::{Diagnostic, codes};
 
-use super::{place::open, rendering::Rendering, told};
+use super::{chart_capabilities, place::open, rendering::Rendering};
 
 /// Objects, and the phases in which they are applied.
 pub(super) struct Ordered {
@@ -129,7 +129,7 @@ fn one<'a>(
     }
     let namespace = component.namespace.as_ref().unwrap_or(&stack.namespace);
     let release = component.release.as_deref().unwrap_or(name);
-    let catalogue = told::of_cluster(catalogue.released(release, namespace), k3s);
+    let catalogue = chart_capabilities::of_cluster(catalogue.released(release, namespace), k3s);
     let place = format!("stack.components.{name}.parameters");
     let rendering = Rendering::new(catalogue, component.parameters.clone(), place);
     Ok(Opened { name, source: &component.source, rendering })

@@ -68,7 +68,7 @@ pub fn propose(source: &str, base: &Path, name: &str) -> Result<Proposal, Vec<Di
         return Err(vec![Diagnostic::error(codes::CATALOGUE_UNREADABLE, text).with_help(help)]);
     }
     // Without a namespace, so that only what manifests say is found.
-    Ok(read(&catalogue.released(name, "").for_a_look().render(&BTreeMap::new())?))
+    Ok(read(&catalogue.released(name, "").for_inspection().render(&BTreeMap::new())?))
 }
 
 fn read(objects: &[RenderedObject]) -> Proposal {

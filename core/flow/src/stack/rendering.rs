@@ -36,14 +36,16 @@ impl Rendering {
 
     /// What it brings to a cluster that serves these `kinds`, too. Without any it is only looked at.
     fn render(&self, kinds: Option<&[String]>) -> Brought {
-        let Some(kinds) = kinds else { return self.catalogue.clone().for_a_look().render(&self.parameters) };
+        let Some(kinds) = kinds else {
+            return self.catalogue.clone().for_inspection().render(&self.parameters);
+        };
         let catalogue = self.catalogue.clone().serving(kinds);
         let objects = catalogue.render(&self.parameters)?;
         // Whoever writes templates for honey knows what they are told.
         if self.references.is_empty() || !catalogue.is_plain() {
             return Ok(objects);
         }
-        let others = catalogue.for_a_look().render(&exchanged(&self.parameters, &self.references))?;
+        let others = catalogue.for_inspection().render(&exchanged(&self.parameters, &self.references))?;
         let wrong = made_of_references(&objects, &others, &self.place);
         if wrong.is_empty() { Ok(objects) } else { Err(wrong) }
     }

@@ -1,4 +1,4 @@
-//! What somebody has changed by hand since honey applied it. By the API's books it is theirs, and would stay for ever once the
+//! What somebody has changed by hand since honey applied it. By the managed fields it is theirs, and would stay for ever once the
 //! manifest has it no more: only the record tells that it was honey's.
 
 use honey_model::{Fault, kubernetes::is_by_hand};

@@ -32,7 +32,7 @@ async fn a_singletons_deployment_alone_scales_its_replica_set() {
 }
 
 #[tokio::test]
-async fn scaling_to_nothing_leaves_no_pod_and_the_books_know() {
+async fn scaling_to_nothing_leaves_no_pod_and_the_call_log_knows() {
     let lab = rehearse().await;
     lab.apply(&account("worker")).await.unwrap();
     lab.apply(&deployment("worker", 1)).await.unwrap();

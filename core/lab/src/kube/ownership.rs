@@ -137,7 +137,7 @@ fn prune(object: &mut Value, before: &FieldSet, kept: &FieldSet, schema: &Node) 
     }
 }
 
-/// Books a write other than apply: what changed between `before` and `after` is the writer's now.
+/// Records a write other than apply: what changed between `before` and `after` is the writer's now.
 pub(super) fn book(before: Option<&Value>, after: &mut Value, writer: &Writer<'_>) {
     let none = json!({});
     let before = before.unwrap_or(&none);

@@ -393,7 +393,7 @@ fn admitted(state: &mut State, write: &Write<'_>, object: &Value) -> Result<(), 
     admission::check(&policies, write, &filled)
 }
 
-/// Books and stores an object that somebody else than a client of the API writes. Admission policies are asked.
+/// Records and stores an object that somebody else than a client of the API writes. Admission policies are asked.
 pub(super) fn write_as(
     state: &mut State,
     kind: &ResourceType,

@@ -443,7 +443,7 @@ mod tests {
             head
         });
         assert!(connected(&url.parse::<Config>().unwrap()).await.is_err(), "it is none");
-        assert_eq!(begins.join().unwrap()[4..], [0, 3, 0, 0], "the login, and no wish for TLS");
+        assert_eq!(begins.join().unwrap()[4..], [0, 3, 0, 0], "the login, and no request for TLS");
     }
 
     #[tokio::test(start_paused = true)]

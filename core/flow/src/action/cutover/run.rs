@@ -25,7 +25,7 @@ use crate::{
     epoch,
 };
 
-/// Runs a cutover from its first step. Before the point of no return a failure, or the operator's wish to stop,
+/// Runs a cutover from its first step. Before the point of no return a failure, or the operator's request to stop,
 /// brings the source back by itself; the outcome says so. Takes the state lock; each step is journalled.
 ///
 /// # Errors

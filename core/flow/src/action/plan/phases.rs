@@ -9,7 +9,7 @@ use honey_plan::{Action, Operation, Part, Plan, Reason};
 use crate::{
     FlowError, Session,
     phase::{
-        another_vendor, create_first, entry, given_up_secret, half_made, k3s_changes, k3s_parts,
+        abandoned, another_vendor, create_first, entry, given_up_secret, k3s_changes, k3s_parts,
         keep_servers::keep_servers,
         lost_cluster, lost_machine, lost_volumes, nodes,
         observe::{ObservationResult, observe_part},
@@ -269,7 +269,7 @@ fn without<'a>(state: &'a State, kept: &BTreeSet<Address>) -> Cow<'a, State> {
 /// any other orphan it is looked at and deleted. What is wanted is found by its marks or its name, or gone on with.
 fn with_begun<'a>(state: Cow<'a, State>, instance: &str, desired: &Desired) -> Cow<'a, State> {
     let at_vendors = state.begun_records().filter(|(_, record)| record.driver != DRIVER);
-    let all = at_vendors.chain(half_made::records(&state, instance));
+    let all = at_vendors.chain(abandoned::records(&state, instance));
     let left: Vec<_> = all.filter(|(address, _)| !desired.resources.contains_key(address)).collect();
     if left.is_empty() {
         return state;

@@ -16,13 +16,13 @@ use serde_json::json;
 /// Remembers those of a run that is given up. What others had made is theirs, and what a Job does is not taken back.
 pub(crate) fn remember(state: &mut State, ledger: &Ledger) {
     let operations = ledger.plan().into_iter().flat_map(|plan| &plan.operations);
-    let is_half_made = |operation: &&Operation| {
+    let is_begun = |operation: &&Operation| {
         let stage = ledger.progress(&operation.address).map(|progress| progress.stage);
         operation.kind == KUBE_OBJECT
             && matches!(operation.action, Action::Create | Action::Update | Action::Replace)
             && matches!(stage, Some(Stage::Running | Stage::Interrupted | Stage::Failed))
     };
-    for operation in operations.filter(is_half_made) {
+    for operation in operations.filter(is_begun) {
         let Some(desired) = &operation.desired else { continue };
         let outputs = |earlier: &Address| state.resources.get(earlier).map(|record| &record.outputs);
         let applied = value::resolve(desired, &outputs);
