@@ -93,7 +93,7 @@ pub struct StandIn {
 }
 
 impl StandIn {
-    /// `http://127.0.0.1:port`
+    /// Where the stand-in vendor listens, as `http://127.0.0.1:port`.
     pub fn origin(&self) -> String {
         self.proxy.origin()
     }

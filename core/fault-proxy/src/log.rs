@@ -61,7 +61,7 @@ impl CallLog {
         self.open().iter().map(|(_, exchange)| exchange.clone()).collect()
     }
 
-    /// Forgets them.
+    /// Empties the log: only calls that come later are in it.
     pub fn clear(&self) {
         self.open().clear();
     }

@@ -71,7 +71,7 @@ impl Proxy {
         Ok(Self { address, task })
     }
 
-    /// `http://127.0.0.1:port`.
+    /// Where the proxy listens, as `http://127.0.0.1:port`.
     pub fn origin(&self) -> String {
         format!("http://{}", self.address)
     }

@@ -253,7 +253,7 @@ impl CallLog {
         open(&self.violations).clone()
     }
 
-    /// Everything.
+    /// A copy of the calls, objects, workers and contract violations that are logged so far.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot {
             calls: self.calls(),

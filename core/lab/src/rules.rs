@@ -71,7 +71,7 @@ pub fn object(required: &[&str], properties: Value) -> Value {
     })
 }
 
-/// Some text.
+/// The JSON schema of a string that is not empty.
 pub fn text() -> Value {
     json!({"type": "string", "minLength": 1})
 }
@@ -81,7 +81,7 @@ pub fn word(choices: &[&str]) -> Value {
     json!({"type": "string", "enum": choices})
 }
 
-/// A list.
+/// The JSON schema of an array of at most `most` values, each of which fits `items`.
 pub fn list(items: Value, most: usize) -> Value {
     json!({"type": "array", "items": items, "maxItems": most})
 }

@@ -77,7 +77,7 @@ impl SecretName {
         }
     }
 
-    /// The name.
+    /// The secret's name as text; nothing of its value.
     pub fn as_str(&self) -> &str {
         &self.0
     }

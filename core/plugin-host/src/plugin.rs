@@ -42,7 +42,7 @@ impl Plugin {
         &self.id
     }
 
-    /// `hetzner@0.1.0`
+    /// Its id and version as messages name it, such as `hetzner@0.1.0`.
     pub fn origin(&self) -> &str {
         &self.core.origin
     }
@@ -67,7 +67,7 @@ impl Plugin {
         &self.imports
     }
 
-    /// Its kinds.
+    /// The schema of each kind of resource that the plugin manages.
     pub fn kinds(&self) -> &[KindSchema] {
         &self.kinds
     }

@@ -211,7 +211,7 @@ impl Manifest {
         Ok(())
     }
 
-    /// `hetzner@0.1.0`
+    /// The plugin's id and version as messages name it, such as `hetzner@0.1.0`.
     pub fn origin(&self) -> String {
         format!("{}@{}", self.id, self.version)
     }

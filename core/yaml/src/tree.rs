@@ -67,7 +67,7 @@ impl Tree<'_> {
         self.root
     }
 
-    /// A node.
+    /// The node that `id` stands for. The id must come from this tree.
     pub fn node(&self, id: NodeId) -> &Node {
         &self.nodes[id.0]
     }

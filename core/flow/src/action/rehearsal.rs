@@ -40,7 +40,7 @@ impl RehearsalStep {
     /// In the order in which they are tried.
     const ALL: [Self; 6] = [Self::Start, Self::Ready, Self::Preflight, Self::Fences, Self::Pages, Self::Rest];
 
-    /// Its name.
+    /// The word that stands for the step in output, such as `preflight`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Start => "start",

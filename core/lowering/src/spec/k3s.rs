@@ -151,7 +151,7 @@ impl K3s {
         self.is_server() && self.index == 0
     }
 
-    /// `node-1`, `agent-1`.
+    /// What honey calls the node, by its role and number: `node-1`, `agent-1`.
     pub fn name(&self) -> String {
         node_name(self.role, self.index)
     }

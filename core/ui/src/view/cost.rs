@@ -55,7 +55,7 @@ fn total(machines: &[MachineCost]) -> Option<Price> {
 }
 
 impl Page {
-    /// As text.
+    /// Renders a table of each instance's machines with their monthly prices and the total.
     pub fn human(&self, theme: &Theme) -> String {
         if self.instances.is_empty() {
             return "no instance is configured".to_owned();

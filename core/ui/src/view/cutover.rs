@@ -86,7 +86,7 @@ pub struct Cutover {
 }
 
 impl Cutover {
-    /// For people.
+    /// Renders how the cutover ended, each step with its time, and the DNS records before and after.
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
         let from = self.from.as_deref().map_or_else(|| "nobody".to_owned(), |from| visible(from, 60));

@@ -34,7 +34,7 @@ impl Page {
         Self::new(self.checks.into_iter().filter(is_left).collect())
     }
 
-    /// For people.
+    /// Renders one line for each check, the next step below those that need one, and a summary.
     pub fn human(&self, theme: &Theme) -> String {
         let subject = |check: &Check| visible(&check.subject, 60);
         let width = self.checks.iter().map(|check| subject(check).chars().count()).max().unwrap_or_default();

@@ -32,7 +32,7 @@ pub struct Snapshots {
 }
 
 impl Snapshots {
-    /// For people.
+    /// Renders a table of the snapshots with server, size and age; without any, how to take one.
     pub fn human(&self, theme: &Theme) -> String {
         if self.snapshots.is_empty() {
             return "no snapshots; `honey etcd snapshot` takes one".to_owned();
@@ -69,7 +69,7 @@ pub struct Restore {
 }
 
 impl Restore {
-    /// For people.
+    /// Renders what a restore is going to do, and what is lost by it.
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
         let age = age(self.age_seconds);

@@ -45,7 +45,7 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// For people.
+    /// Renders a table of the nodes (readiness, role in etcd, version, pods), and how the majority of etcd stands.
     pub fn human(&self, theme: &Theme) -> String {
         let rows = self.nodes.iter().map(|node| {
             let state = match (node.ready, node.node.is_empty()) {

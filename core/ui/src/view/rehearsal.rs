@@ -39,7 +39,7 @@ fn time(seconds: f64) -> String {
 }
 
 impl Rehearsal {
-    /// For people.
+    /// Renders how the rehearsal ended, each step with its time beside that of the last one, and a summary.
     pub fn human(&self, theme: &Theme) -> String {
         let heading =
             format!("rehearsal {} → {}: {}", visible(&self.from, 60), visible(&self.to, 60), self.result);

@@ -74,7 +74,7 @@ impl InstanceRole {
         }
     }
 
-    /// `hetzner (active)`.
+    /// The instance's name with this role, such as `hetzner (active)`; the name alone where it has none.
     pub fn beside(&self, instance: &str) -> String {
         match self {
             Self::None if instance.is_empty() => "shared resources and values".to_owned(),

@@ -103,7 +103,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// For people.
+    /// Renders a headline and the alarms, then each instance with its role and what it runs.
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
         let _ = writeln!(text, "{}", theme.paint(Role::Strong, &self.first_line()));

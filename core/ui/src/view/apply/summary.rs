@@ -68,7 +68,7 @@ impl Summary {
         self
     }
 
-    /// For people.
+    /// Renders how the run ended, how many operations it did, what exists now and what took the time.
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
         let role = if self.result == "done" { Role::Good } else { Role::Bad };

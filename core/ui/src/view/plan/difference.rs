@@ -24,7 +24,7 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// For people.
+    /// Renders what differs between two revisions, or between one and what runs now.
     pub fn human(&self, detail: Detail, theme: &Theme) -> String {
         let to = match self.to {
             Some(number) => format!("revision {number}"),
