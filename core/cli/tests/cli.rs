@@ -582,3 +582,12 @@ fn what_took_the_port_of_a_lab_is_not_stopped() {
     let asked = asked.lock().unwrap();
     assert!(asked.starts_with("GET ") && !asked.contains("POST"), "{asked}");
 }
+
+#[cfg(feature = "lab")]
+#[test]
+fn the_checks_of_a_plugin_answer_to_their_earlier_options() {
+    let place = Place::new();
+    let listed = place.seen(&["plugin", "test", "--checks"]);
+    assert!(listed.starts_with("exit 0") && listed.contains("create-twice-makes-one"), "{listed}");
+    assert_eq!(place.seen(&["plugin", "test", "--laws", "--law", "create-twice-makes-one"]), listed);
+}
