@@ -10,12 +10,12 @@ use serde_json::Value;
 
 use crate::{
     Action, FieldChange, Operation, Reason,
-    compare::{Lookup, Resolution, all_fields, compare, compare_found, told_anew},
+    compare::{Lookup, Resolution, all_fields, compare, compare_found, reissued},
     reason::Stays,
     table::{Node, Table},
 };
 
-/// The code of what could not be looked at.
+/// The code of what could not be read.
 const UNREADABLE: &str = codes::NOT_OBSERVABLE;
 
 /// The code of what is not there and cannot be made.
@@ -167,9 +167,9 @@ pub(crate) fn seen_through(node: &Node<'_>, decision: Decision, state: &State) -
     }
 }
 
-/// The secrets that a vendor told of a resource when it was made: its plugin keeps them under its own name, and names them among
+/// The secrets that a vendor issued for a resource when it was made: its plugin keeps them under its own name, and names them among
 /// the outputs.
-pub(crate) fn told_once<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
+pub(crate) fn issued_secrets<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
     let plugin = node.driver();
     let is_kept = move |text: &&str| text.strip_prefix(plugin).is_some_and(|rest| rest.starts_with('.'));
     let outputs = node.record.into_iter().filter_map(|record| record.outputs.as_object()).flatten();
@@ -177,14 +177,14 @@ pub(crate) fn told_once<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> {
 }
 
 /// What has such a secret of a resource that this plan makes anew is as wanted only until then.
-pub(crate) fn until_told_anew(
+pub(crate) fn until_reissued(
     node: &Node<'_>,
     decision: Decision,
     secrets: &HashMap<&str, &Address>,
 ) -> Decision {
     let changes = match (&decision, node.wanted, node.schema) {
         (Decision::Keep, Some(wanted), Some(schema)) if !secrets.is_empty() => {
-            told_anew(schema, &wanted.desired, secrets)
+            reissued(schema, &wanted.desired, secrets)
         }
         _ => Vec::new(),
     };
@@ -300,24 +300,21 @@ fn owned(
 }
 
 fn not_observed(node: &Node<'_>) -> Diagnostic {
-    Diagnostic::error(codes::NOT_OBSERVED, format!("{} was not looked at", node.address)).at(node.origin())
+    Diagnostic::error(codes::NOT_OBSERVED, format!("{} was not read", node.address)).at(node.origin())
 }
 
 fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
     // A plugin's own codes have no page.
     let cause = if fault.code.starts_with("HNY") { format!(" ({})", fault.code) } else { String::new() };
-    let (code, what) = if fault.says_absent() {
-        (NOT_OFFERED, "cannot be made")
-    } else {
-        (UNREADABLE, "could not be looked at")
-    };
+    let (code, what) =
+        if fault.says_absent() { (NOT_OFFERED, "cannot be made") } else { (UNREADABLE, "could not be read") };
     let mut diagnostic =
         Diagnostic::error(code, format!("{} {what}: {fault}{cause}", node.address)).at(node.origin());
     diagnostic.help.clone_from(&fault.help);
     diagnostic
 }
 
-/// One failure that kept several things from being looked at is told once, at the first of them.
+/// One failure that kept several things from being read is told once, at the first of them.
 pub(crate) fn fold_failures(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
     fn address(finding: &Diagnostic) -> Option<&str> {
         [UNREADABLE, NOT_OFFERED]

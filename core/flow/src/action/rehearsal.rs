@@ -43,7 +43,7 @@ impl RehearsalStep {
     const ALL: [Self; 7] =
         [Self::Start, Self::Ready, Self::Preflight, Self::Fences, Self::Pages, Self::Checks, Self::Rest];
 
-    /// Its name.
+    /// The word that stands for the step in output, such as `preflight`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Start => "start",
