@@ -23,7 +23,7 @@ impl Kind for PlainValue {
 
     /// The state is the only place where it is: observing means believing the record.
     async fn read(&self, _context: &CallContext, target: &Target<'_>) -> Result<Option<Found>, Fault> {
-        target.id.zip(target.desired).map(|(id, desired)| found(id, desired)).transpose()
+        target.id.zip(target.recorded).map(|(id, recorded)| found(id, recorded)).transpose()
     }
 
     async fn apply(&self, context: &CallContext, request: &ApplyRequest<'_>) -> Result<Applied, Fault> {
