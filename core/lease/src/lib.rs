@@ -29,8 +29,9 @@ pub use question::Question;
 pub use says::{FENCED, MAY_START, Says, Wording};
 pub use terms::{FILE, FOLDER, PROGRAM, STARTED, Terms};
 
-/// The program's version, which is honey's.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// The program's version: honey's, and a number that grows whenever pods call it in a new way. A cluster gets the program
+/// anew where it has another version.
+pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+2");
 
 /// How much longer than a lease whoever takes over has to wait: until every name server of the zone tells the change, and
 /// no cache knows the earlier answer any more. Differences between clocks are in it too.
