@@ -244,6 +244,16 @@ fn sequence_7_a_schedule_on_the_standby() {
     assert!(refused.contains("only once"), "{refused}");
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
     assert_eq!(suspended(), [true, false]);
+
+    // So does a cutover leave it whose state is lost. Its manifest does not speak of that.
+    let mut stopped = resumed;
+    stopped["spec"]["suspend"] = json!(true);
+    scene.cluster("ovh").write_as("honey", &stopped).unwrap();
+    let planned = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
+    assert!(planned.stdout.contains("spec.suspend"), "{}", planned.seen());
+    scene.honey(&["apply", "--yes"]).done();
+    assert_eq!(suspended(), [true, false]);
+    scene.honey(&["plan", "--detailed-exitcode"]).done();
 }
 
 #[test]

@@ -189,6 +189,9 @@ impl Kind for KubeObject {
             // A number that the manifest has no more is a change, though it stays: honey gives it up.
             let said = desired.object["spec"].get("replicas");
             replicas::say(&mut attributes["object"], said.or(effective.object["spec"].get("replicas")));
+        } else if desired.singleton && runs(&desired.object) && !runs(&live) {
+            // An apply starts it, also where the manifest does not speak of the field by which somebody stopped it.
+            attributes["object"] = singleton::as_wanted(attributes["object"].take(), &live);
         }
         if live["kind"] == "Secret" {
             let key = self.0.secrets.fingerprint_key().await?;
