@@ -106,6 +106,10 @@ pub fn never_two(object: &mut Value, release: &str) {
         && let Some(template) = object.pointer_mut("/spec/template")
     {
         mark(template);
+        // Said, it is honey's: an apply takes back what somebody scales.
+        if object["spec"]["replicas"].is_null() {
+            object["spec"]["replicas"] = json!(1);
+        }
     }
 }
 
@@ -297,6 +301,17 @@ mod tests {
         let mut set = marked("StatefulSet", json!({"replicas": 1}));
         never_two(&mut set, RELEASE);
         assert_eq!(set["spec"], json!({"replicas": 1}), "it never starts the new one early");
+    }
+
+    #[test]
+    fn one_replica_is_said_where_the_manifest_says_no_number() {
+        for kind in ["Deployment", "StatefulSet"] {
+            for (said, wanted) in [(Value::Null, 1), (json!(0), 0)] {
+                let mut object = marked(kind, json!({"replicas": said, "template": {"spec": {}}}));
+                never_two(&mut object, RELEASE);
+                assert_eq!(object["spec"]["replicas"], wanted, "{kind}");
+            }
+        }
     }
 
     /// In openshift-docs#66118 whoever scales such a set to 0 is warned of losing data.
