@@ -60,6 +60,7 @@ fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
         // At once: only honey's waiting keeps the two apart.
         let told = shop.honey(&["failover", "--to", "home", "--yes"]);
         assert!(told.contains("leases"), "it says what it relies on");
+        assert!(!told.contains("honey dns swap"), "the names have moved");
         let (next, waited) = (shop.works("home"), cut + (LEASE + SPREAD).as_nanos());
         assert!(cut < ended(), "the worker went on without its cable at first");
         assert!(ended() < waited && waited < next.first, "cut at {cut}, ended at {}: {next:?}", ended());

@@ -39,6 +39,8 @@ impl Shop {
     /// Builds both clusters. Production has moved once: nobody takes a state without it for the first one.
     pub(crate) fn up() -> Self {
         let scene = Scene::start();
+        // With a fence, as a project has it that says nothing of it.
+        scene.edit("start-fence = false", "");
         for instance in INSTANCES {
             scene.honey(&["apply", "--provider", instance, "--yes"]).done();
         }
@@ -97,6 +99,13 @@ impl Shop {
         }
         assert_eq!(self.settled_at(), Some(active), "seed {seed}: it came too late to change anything");
         scene.lab().clear_faults();
+        let records = scene.records();
+        let is_fenced = |instance: &str| {
+            let own = records.iter().filter(|(name, _)| name.contains(&format!("honey-start.{instance}.")));
+            own.flat_map(|(_, values)| values).any(|value| value.contains("fenced"))
+        };
+        let fenced = (is_fenced(active), story.ending == Ending::Failover && !is_fenced(from));
+        assert_eq!(fenced, (false, false), "seed {seed}: production may start, and what died may not");
         scene.call_log_is_clean();
         (story.ending != Ending::Failover).then_some(self)
     }
@@ -189,7 +198,10 @@ impl Shop {
         let is_settled = state["unfinished"].is_null()
             && state["active"]["phase"] == "instance"
             && scene.workers() == [active]
-            && scene.records().values().all(|led_to| *led_to == addresses);
+            && scene
+                .records()
+                .iter()
+                .all(|(name, led_to)| name.contains("honey-start") || *led_to == addresses);
         is_settled.then_some(active)
     }
 

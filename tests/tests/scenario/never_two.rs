@@ -271,6 +271,22 @@ fn sequence_8_a_holder_in_another_namespace_of_processes() {
     assert!(refused.stderr.contains("HNY0704"), "{}", refused.seen());
 }
 
+/// As a project has it that says nothing of a fence. Its record sets have another owner than the names.
+#[test]
+fn a_failover_raises_the_start_fence_and_moves_the_names() {
+    let scene = both();
+    scene.edit("start-fence = false", "");
+    scene.honey(&["apply", "--yes"]).done();
+    dies(&scene, "hetzner");
+    let over = scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
+    let (fence, names): (Vec<_>, Vec<_>) =
+        scene.records().into_iter().partition(|(name, _)| name.contains("honey-start"));
+    assert!(!names.is_empty());
+    assert!(names.iter().all(|(_, led_to)| *led_to == scene.addresses("ovh")), "{}", over.seen());
+    assert!(fence.iter().flat_map(|(_, values)| values).any(|value| value.contains("fenced")), "{fence:?}");
+    assert_eq!(scene.workers(), ["ovh"]);
+}
+
 #[test]
 fn sequence_9_gone_from_the_api_is_not_off() {
     let scene = both();

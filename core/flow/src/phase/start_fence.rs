@@ -1,5 +1,5 @@
-//! The start fence of an instance ([`honey_lowering::start_fence_address`]). It is raised in the transaction that moves the
-//! names away from a cluster which could not be told, before anything starts elsewhere. It is lowered when that cluster is
+//! The start fence of an instance ([`honey_lowering::start_fence_address`]). It is raised right before the names are
+//! led away from a cluster which could not be told, before anything starts elsewhere. It is lowered when that cluster is
 //! the active one again, is gone, or knows what it may run.
 
 use std::time::Duration;
@@ -68,13 +68,13 @@ pub(crate) fn by_default(config: &Config, state: &State, instance: &str) -> Opti
     Some(note.with_help("`start-fence = false` under [dns] leaves them as they are").at("dns.start-fence"))
 }
 
-/// What raises the fence of an instance, for the transaction of the names; [`note`] records it afterwards. Nothing where it
+/// Raises the fence of an instance, and records that. Idempotent; nothing is asked where it
 /// has none. A record set that somebody changed is left alone and told of: it must not keep a failover from its work.
 ///
 /// # Errors
 /// A fault of the DNS plugin or the store.
-pub(crate) async fn raise(session: &Session, instance: &str) -> Result<Vec<RecordSwap>, Fault> {
-    Ok(found(session, instance).await?.swaps)
+pub(crate) async fn raise(session: &Session, instance: &str) -> Result<(), Fault> {
+    turn(session, instance, &found(session, instance).await?.swaps).await
 }
 
 /// Raises the fence of an instance without moving any name, and tells whether it was up already. `None` where it has none, or
@@ -200,7 +200,7 @@ async fn turn(session: &Session, instance: &str, swaps: &[RecordSwap]) -> Result
 ///
 /// # Errors
 /// A fault of the store.
-pub(crate) async fn note(session: &Session, instance: &str, made: &[RecordSwap]) -> Result<(), Fault> {
+async fn note(session: &Session, instance: &str, made: &[RecordSwap]) -> Result<(), Fault> {
     let mut state = session.state().await?;
     let mut is_new = false;
     for (address, wording) in start_fence_sets(instance) {

@@ -111,27 +111,32 @@ pub(super) async fn names_of_the_active(session: &Session, plan: &CutoverPlan) {
 /// minutes.
 ///
 /// # Errors
-/// A fault of the store; HNY0309 or HNY0385 where the operator stops it.
+/// HNY0309 or HNY0385 where the operator stops it.
 async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Result<(), Fault> {
-    let moved = || async {
-        let fence = start_fence::raise(session, &plan.from).await?;
-        record_set::make_gone(session, dns).await?;
-        // First: many names may take their vendor several transactions.
-        let swaps = fence.iter().chain(&dns.swaps).cloned().collect();
-        names::swap(session, &DnsMove { swaps, ..dns.clone() }).await?;
-        Ok::<_, Fault>(fence)
+    let (retry, began) = (Retry::default(), Instant::now());
+    // First, and in a call of its own: the fence bears the marks of its instance, and a call changes what one owner has.
+    let raised = || start_fence::raise(session, &plan.from);
+    let is_fenced = match Box::pin(retry.run(began + NAMES_LIMIT / 2, &session.cancel, raised)).await {
+        Err(fault) if fault.class == FaultClass::Canceled => return Err(fault),
+        other => other.is_ok(),
     };
-    match Retry::default().run(Instant::now() + NAMES_LIMIT, &session.cancel, moved).await {
-        Ok(made) => start_fence::note(session, &plan.from, &made).await,
-        Err(fault) if fault.class == FaultClass::Canceled => Err(fault),
+    let moved = || async {
+        record_set::make_gone(session, dns).await?;
+        names::swap(session, dns).await
+    };
+    match retry.run(began + NAMES_LIMIT, &session.cancel, moved).await {
+        Ok(()) => {}
+        Err(fault) if fault.class == FaultClass::Canceled => return Err(fault),
         Err(fault) => {
             let message =
                 format!("the names have not moved: {fault}; `honey dns swap --to {}` does it later", plan.to);
             session.progress.tell(Event::Notice { message });
-            start_fence::raise_alone(session, &plan.from).await;
-            Ok(())
         }
     }
+    if !is_fenced {
+        start_fence::raise_alone(session, &plan.from).await;
+    }
+    Ok(())
 }
 
 async fn names_back(session: &Session, dns: &DnsMove) -> Result<(), Fault> {
