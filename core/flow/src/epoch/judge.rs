@@ -76,7 +76,7 @@ pub(crate) fn may_work(instance: &str, why: &str) -> Diagnostic {
 
 /// The target of a cutover is told that it is active only once the state says so: a state that is in the middle of that
 /// cutover is a copy from before.
-fn has_arrived(active: &Active, name: &str, record: &EpochRecord) -> bool {
+pub(crate) fn has_arrived(active: &Active, name: &str, record: &EpochRecord) -> bool {
     matches!(active, Active::Moving { to, epoch, .. }
         if to == name && record.active == *to && record.epoch == *epoch)
 }

@@ -32,6 +32,7 @@ pub(crate) use honey_cluster_ops::epoch::{enter, leave, recorded};
 use crate::{Session, phase::fence::sees_project};
 pub(crate) use census::ask;
 pub(crate) use concern::starts_one;
+pub(crate) use judge::has_arrived;
 pub use judge::{judge, newer};
 
 /// For how long an answer counts: as long as it takes from a plan to its approval by a script.

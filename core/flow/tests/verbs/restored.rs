@@ -3,8 +3,8 @@
 use std::sync::{Arc, OnceLock};
 
 use honey_fakes::{ANY, Shop, late};
-use honey_flow::action::cutover;
-use honey_model::State;
+use honey_flow::action::{cutover, status::status};
+use honey_model::{Alarm, State};
 use honey_ports::store::StateStore as _;
 use serde_json::json;
 
@@ -33,6 +33,43 @@ async fn a_state_from_the_middle_of_a_cutover_takes_nothing_back() {
     assert_eq!(workers(&shop), (0, 1));
     recover(&process(&shop.world, &shop.config), None).await.unwrap();
     assert_all_is_at(&shop, "south");
+}
+
+/// What `honey status` says of runs, of the state and of singletons.
+async fn alarms(shop: &Shop) -> Vec<Alarm> {
+    let mut all = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap().alarms;
+    all.retain(|alarm| {
+        matches!(
+            alarm,
+            Alarm::RunUnfinished { .. }
+                | Alarm::CutoverWithoutRun { .. }
+                | Alarm::StateOutdated { .. }
+                | Alarm::SingletonElsewhere { .. }
+                | Alarm::SingletonTwice { .. }
+                | Alarm::SingletonDown { .. }
+        )
+    });
+    all
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_status_calls_a_state_from_the_middle_of_a_finished_cutover_old_and_leaves_the_worker_alone() {
+    let shop = Shop::new(1);
+    let copy = copied_in_the_middle(&shop);
+    cut_over(&shop).await.unwrap();
+    shop.world.store.set_state(copy.get().unwrap().clone());
+    let old = Alarm::StateOutdated { instance: "south".to_owned(), active: "south".to_owned() };
+    assert_eq!(alarms(&shop).await, [old]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_status_in_the_middle_of_a_cutover_that_was_stopped_advises_to_go_on() {
+    let shop = Shop::new(1);
+    shop.world.script.before("plugin names", "swap", ANY).kill();
+    assert!(shop.world.script.process(cut_over(&shop)).await.is_none());
+    let found = alarms(&shop).await;
+    let [Alarm::RunUnfinished { command, .. }] = found.as_slice() else { panic!("{found:?}") };
+    assert!(command.contains("cutover --resume"), "{command}");
 }
 
 /// It works, and nobody reaches it.

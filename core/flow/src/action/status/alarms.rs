@@ -11,14 +11,20 @@ use honey_model::{Active, Alarm};
 use honey_ports::cluster::{NodeStatus, Readiness};
 
 use super::{Certificate, InstanceStatus, MachineLine, RecordLine, SingletonStatus, Status};
-use crate::epoch::Answer;
+use crate::epoch::{Answer, EpochRecord, has_arrived};
 
 /// Everything that somebody has to look at.
 pub(super) fn of(status: &Status) -> Vec<Alarm> {
     let mut alarms = Vec::new();
-    runs(status, &mut alarms);
+    let newer = outdated(status);
+    // Nobody goes on with a cutover that the clusters have left behind, and nobody takes it back.
+    if newer.is_none() || !matches!(status.active, Active::Moving { .. }) {
+        runs(status, &mut alarms);
+    }
     // Where a cluster knows better who is active, all the rest is judged by that.
-    let active = &outdated(status, &mut alarms).unwrap_or_else(|| status.active.clone());
+    let (alarm, active) = newer.unzip();
+    alarms.extend(alarm);
+    let active = active.as_ref().unwrap_or(&status.active);
     // What a run left half-built is its own to finish: an apply beside it is refused.
     let building = status.unfinished.is_some();
     if let Active::Instance { name, .. } = &status.active
@@ -68,8 +74,8 @@ fn runs(status: &Status, alarms: &mut Vec<Alarm>) {
 }
 
 /// Whoever knows of a newer active instance; where the state knows of none, whoever runs a singleton too.
-/// Gives back who is active then.
-fn outdated(status: &Status, alarms: &mut Vec<Alarm>) -> Option<Active> {
+/// Gives back the alarm, and who is active then.
+fn outdated(status: &Status) -> Option<(Alarm, Active)> {
     let recorded =
         status.instances.iter().filter_map(|(name, found)| Some((name, found.recorded_active.as_ref()?)));
     let record_of = |answer: &'_ Answer| match answer {
@@ -78,8 +84,13 @@ fn outdated(status: &Status, alarms: &mut Vec<Alarm>) -> Option<Active> {
     };
     let strangers = status.strangers.iter().filter_map(|(name, answer)| Some((name, record_of(answer)?)));
     let all = recorded.map(|(name, record)| (name, record.clone())).chain(strangers);
+    // A cutover that somebody is at work on may have arrived since the state was read.
+    let is_under_way = status.unfinished.as_ref().is_some_and(|run| run.at_work);
+    let is_news = |name: &str, record: &EpochRecord| {
+        record.is_news_to(&status.active) || (!is_under_way && has_arrived(&status.active, name, record))
+    };
     let newest = all
-        .filter(|(_, record)| record.epoch > status.ended_epoch && record.is_news_to(&status.active))
+        .filter(|(name, record)| record.epoch > status.ended_epoch && is_news(name, record))
         .filter(|(_, record)| !status.active.may_run_singletons(&record.active))
         .max_by_key(|(_, record)| record.epoch);
     let runs = |answer: &Answer| matches!(answer, Answer::Said { running, .. } if !running.is_empty());
@@ -89,8 +100,8 @@ fn outdated(status: &Status, alarms: &mut Vec<Alarm>) -> Option<Active> {
         (None, Some(name)) => (name.clone(), name.clone(), status.active.epoch()),
         (None, None) => return None,
     };
-    alarms.push(Alarm::StateOutdated { instance, active: active.clone() });
-    Some(Active::Instance { name: active, epoch })
+    let alarm = Alarm::StateOutdated { instance, active: active.clone() };
+    Some((alarm, Active::Instance { name: active, epoch }))
 }
 
 fn cluster(
