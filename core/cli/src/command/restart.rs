@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
 const EXAMPLES: &str = "\
 Examples:
   honey restart api
-  honey restart api worker --provider ovh";
+  honey restart api web --provider ovh";
 
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     let scope = Scope::One(arguments.provider.as_deref());

@@ -165,8 +165,8 @@ fn lasting(workload: &Workload) -> Result<(), FlowError> {
 /// are ready: fifteen minutes at most.
 ///
 /// # Errors
-/// HNY0617 where it replaces no pods by itself; where the cluster does not answer or refuses it; HNY0609 or HNY0610 where
-/// the new pods do not come up.
+/// HNY0617 where it wants no pods, or replaces none by itself; where the cluster does not answer or refuses it; HNY0609 or
+/// HNY0610 where the new pods do not come up.
 pub async fn restart(session: &Session, instance: &str, workload: &Workload) -> Result<(), FlowError> {
     lasting(workload)?;
     let (cluster, context) = (access::cluster(session, instance).await?, context(session, instance));
@@ -174,6 +174,9 @@ pub async fn restart(session: &Session, instance: &str, workload: &Workload) -> 
     let annotations = json!({ "honey.dev/restarted": clock::now_seconds().to_string() });
     let mut patch = json!({ "spec": { "template": { "metadata": { "annotations": annotations } } } });
     let live = cluster.get(&context, &workload.name).await?.unwrap_or_default();
+    if live["spec"]["replicas"].as_u64() == Some(0) {
+        return Err(FlowError::refused(at_rest(instance, workload)));
+    }
     let why = match &live["spec"] {
         spec if spec["paused"] == true => Some("its rollout is paused"),
         spec if spec["updateStrategy"]["type"] == "OnDelete" => Some("its updateStrategy is OnDelete"),
@@ -193,6 +196,18 @@ pub async fn restart(session: &Session, instance: &str, workload: &Workload) -> 
     let ended = ready(cluster.as_ref(), &context, workload).await;
     history::note(session, history::entry("restart", instance, workload.path(), started, &ended)).await;
     ended
+}
+
+/// Why there is nothing to restart of what is wanted 0 times.
+fn at_rest(instance: &str, workload: &Workload) -> Diagnostic {
+    let text = format!("{} was not restarted: it wants no pods on `{instance}`", workload.path());
+    let help = match workload.singleton {
+        true => {
+            "a singleton runs only on the active instance; `honey status` shows which one that is".to_owned()
+        }
+        false => format!("`honey scale {} 1 --provider {instance}` starts one", workload.full()),
+    };
+    Diagnostic::error(codes::NO_SUCH_OBJECT, text).with_help(help)
 }
 
 /// How many of a workload run once its number was set.

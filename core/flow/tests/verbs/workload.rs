@@ -41,6 +41,16 @@ async fn what_replaces_no_pod_is_not_said_to_be_restarted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn what_wants_no_pods_is_not_said_to_be_restarted() {
+    let shop = Shop::new(1);
+    let session = process(&shop.world, &shop.config);
+    let worker = named(&session.state().await.unwrap(), "south", "worker").unwrap();
+    let before = shop.world.script.changes().len();
+    assert_eq!(code(restart(&session, "south", &worker).await), "HNY0617");
+    assert_eq!(shop.world.script.changes().len(), before);
+}
+
+#[tokio::test(start_paused = true)]
 async fn who_scales_hears_of_the_autoscaler_that_goes_on_doing_so() {
     let shop = Shop::new(1);
     shop.cluster("north").put(&json!({
