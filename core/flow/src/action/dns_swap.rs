@@ -2,13 +2,13 @@
 
 use std::time::Instant;
 
-use honey_model::{Active, codes};
+use honey_model::{Active, Diagnostic, codes};
 use serde::Serialize;
 
 use super::{cutover::DnsMove, history};
 use crate::{
     FlowError, Session,
-    action::cutover::{open_names, swap_names, verify_names},
+    action::cutover::{elsewhere, open_names, swap_names, verify_names},
     epoch,
     instance::no_such,
     phase::start_fence,
@@ -27,6 +27,9 @@ pub struct DnsSwap {
     /// The active instance, where it is another than the target: its
     /// singletons stay where they are.
     pub left_behind: Option<String>,
+    /// HNY0192 for each record at these names that nobody manages: it goes on leading where it does.
+    #[serde(skip)]
+    pub unmanaged: Vec<Diagnostic>,
 }
 
 /// Reads who is active and where the names lead, and plans what differs. Changes nothing.
@@ -55,7 +58,11 @@ pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> 
         match open_names(session, &state, from, to).await {
             Ok(Some(dns)) => {
                 let left_behind = active.clone().filter(|name| name != to);
-                return Ok(DnsSwap { from: from.to_owned(), to: to.to_owned(), dns, left_behind });
+                let unmanaged = match &session.config.dns {
+                    Some(names) => elsewhere(session, &state, from, names).await.0,
+                    None => Vec::new(),
+                };
+                return Ok(DnsSwap { from: from.to_owned(), to: to.to_owned(), dns, left_behind, unmanaged });
             }
             Ok(None) => break,
             Err(error) => first = first.or(Some(error)),
@@ -63,7 +70,7 @@ pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> 
     }
     Err(first.unwrap_or_else(|| {
         let text = "the configuration has no names to move";
-        FlowError::refused(honey_model::Diagnostic::error(codes::NO_NAMES, text).with_help("add `[dns]`"))
+        FlowError::refused(Diagnostic::error(codes::NO_NAMES, text).with_help("add `[dns]`"))
     }))
 }
 

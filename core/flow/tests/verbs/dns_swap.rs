@@ -37,3 +37,15 @@ async fn an_instance_that_nobody_knows_gets_no_names() {
     let session = process(&shop.world, &shop.config);
     assert_eq!(code(dns_swap::prepare(&session, "nort").await), "HNY0180");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_record_that_does_not_move_with_the_names_is_told() {
+    let shop = Shop::new(1);
+    let session = process(&shop.world, &shop.config);
+    assert!(dns_swap::prepare(&session, "south").await.unwrap().unmanaged.is_empty());
+    shop.names.set_record("www.shop.example", "AAAA", &["2001:db8::9"]);
+    let found = dns_swap::prepare(&session, "south").await.unwrap().unmanaged;
+    let [finding] = found.as_slice() else { panic!("{found:?}") };
+    assert_eq!(finding.code, "HNY0192");
+    assert!(finding.summary.starts_with("AAAA of www.shop.example leads to 2001:db8::9"), "{finding:?}");
+}

@@ -43,6 +43,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                 &Context::reader(),
             );
         }
+        context.output.warnings(&swap.unmanaged, &Context::reader());
         let count = swap.dns.swaps.len();
         if count > 0 {
             if !context.output.json {

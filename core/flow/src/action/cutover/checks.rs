@@ -49,7 +49,7 @@ pub(super) async fn left_unfinished(session: &Session) -> Option<String> {
 
 /// Records that stay where they are when the names move; and why the move would be half done, where one of them leads to
 /// the source. Any other host may be meant.
-pub(super) async fn elsewhere(
+pub(crate) async fn elsewhere(
     session: &Session,
     state: &State,
     from: &str,

@@ -68,6 +68,7 @@ pub use saved::{SavedCutover, preflight_saved};
 pub use scorecard::{Finding, Scorecard};
 pub use walk::CutoverOutcome;
 
+pub(crate) use checks::elsewhere;
 pub(crate) use scorecard::MIGRATIONS;
 pub(crate) use subject::source;
 
