@@ -1,4 +1,4 @@
-//! How ready each standby is, a line each.
+//! What the quick checks of a plan say of each standby, a line each. They can tell that it is not ready, never that it is.
 
 use std::fmt::Write as _;
 
@@ -11,9 +11,9 @@ const LONGEST: usize = 200;
 
 pub(super) fn describe(text: &mut String, standbys: &[StandbyReadiness], theme: &Theme) {
     for StandbyReadiness { standby, holds, checks, reason, .. } in standbys {
-        let (name, score) = (visible(standby, 60), format!("{holds} of {checks} checks hold"));
+        let (name, score) = (visible(standby, 60), format!("{holds} of {checks} quick checks hold"));
         let line = match reason {
-            None => format!("{} to take over ({score})", theme.paint(Role::Good, "ready")),
+            None => format!("{score}; `honey readiness --to {name}` says whether it is ready"),
             Some(reason) => format!(
                 "{} ({score}): {}; `honey readiness --to {name}` says more",
                 theme.paint(Role::Bad, "not ready"),
