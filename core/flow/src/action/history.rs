@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, time::Instant};
 
+use honey_handoff::Source;
 use honey_model::Address;
+use honey_plan::{Plan, Purpose};
 use honey_ports::{Event, store::HistoryEntry};
 use honey_rules::migration::version;
 
@@ -19,6 +21,25 @@ pub(crate) async fn note(session: &Session, entry: HistoryEntry) {
 /// When something was done on an instance for the last time, as far as the history can be read.
 pub(crate) async fn last(session: &Session, what: &str, instance: &str) -> Option<HistoryEntry> {
     session.ports.store.last_of(what, instance).await.ok().flatten()
+}
+
+/// What the run of a plan is called.
+pub(crate) fn of_plan(plan: &Plan) -> &'static str {
+    match (plan.purpose, plan.rollback) {
+        (Purpose::Destroy, _) => "destroy",
+        (_, Some(_)) if !plan.follows() => "rollback",
+        _ => "apply",
+    }
+}
+
+/// What a move of the active role is called.
+pub(crate) fn of_move(source: Source) -> &'static str {
+    if source == Source::Silent { "failover" } else { "cutover" }
+}
+
+/// How far a run of steps had come, by the last one that it began.
+pub(crate) fn came_to(step: Option<String>) -> String {
+    step.map_or_else(|| "it had begun no step".to_owned(), |step| format!("it came to the step {step}"))
 }
 
 /// The entry of a run that began at `started`.

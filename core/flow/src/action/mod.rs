@@ -21,6 +21,7 @@ pub mod dns_swap;
 pub mod doctor;
 pub mod events;
 pub mod forget;
+mod given_up;
 pub mod health;
 pub(crate) mod history;
 pub mod kubeconfig;

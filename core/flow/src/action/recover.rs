@@ -65,7 +65,7 @@ pub async fn run(session: &Session, record: &EpochRecord, overtaken: Option<&str
     let started = Instant::now();
     let result = async {
         if let Some(run) = overtaken {
-            unfinished::abandon(session, run).await?;
+            unfinished::abandon(session, run, "set aside by `honey state recover`").await?;
         }
         let mut state = session.state().await?;
         for (name, answer) in epoch::ask_all(session, &state).await {

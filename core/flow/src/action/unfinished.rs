@@ -11,7 +11,7 @@ use honey_plan::Plan;
 use honey_ports::{CallContext, Event, store::StateStore};
 use serde::Serialize;
 
-use super::cutover;
+use super::{cutover, given_up};
 use crate::{FlowError, Session, phase::abandoned};
 
 /// Goes on with any plan but a rotation.
@@ -136,11 +136,11 @@ pub(crate) async fn refuse(store: &dyn StateStore) -> Result<(), FlowError> {
 
 /// Sets an unfinished run aside, under a held lock. What the journal of an apply says was done goes into
 /// the state first, so that nothing it made or began to make is forgotten, and the nodes that it had cordoned take pods again.
-/// Nothing of a damaged journal is believed: the next plan finds what exists by its marks.
+/// Nothing of a damaged journal is believed: the next plan finds what exists by its marks. The history says `why`.
 ///
 /// # Errors
 /// Where the journal cannot be read or the state not be written.
-pub(crate) async fn abandon(session: &Session, run: &str) -> Result<(), FlowError> {
+pub(crate) async fn abandon(session: &Session, run: &str, why: &str) -> Result<(), FlowError> {
     let store = session.ports.store.as_ref();
     let ending = ending(store, run).await;
     if ending.kind == RunKind::Apply && !ending.damaged {
@@ -154,7 +154,7 @@ pub(crate) async fn abandon(session: &Session, run: &str) -> Result<(), FlowErro
             uncordon(session, &plan.instance, &ledger).await;
         }
     }
-    Ok(store.abandon(run).await?)
+    Ok(Box::pin(given_up::set_aside(session, run, why)).await?)
 }
 
 /// Opens the nodes that a run had cordoned for as long as it worked on them. The next run would take them for cordoned by

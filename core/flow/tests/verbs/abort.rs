@@ -1,8 +1,11 @@
 //! Going back, from every place: whatever is asked for afterwards, the data is there and one worker.
 
 use honey_fakes::{ANY, Shop, context, for_good, named};
-use honey_flow::action::cutover::{self, CutoverPlan, HandoffStep};
-use honey_ports::{capability::Capabilities as _, cluster::Cluster as _};
+use honey_flow::action::{
+    apply,
+    cutover::{self, CutoverPlan, HandoffStep},
+};
+use honey_ports::{capability::Capabilities as _, cluster::Cluster as _, store::StateStore as _};
 use serde_json::json;
 
 use crate::support::{
@@ -65,6 +68,47 @@ async fn nothing_moves_back_to_a_source_that_does_not_answer() {
     shop.cluster("north").answers(true);
     assert_eq!(resume(&shop).await.unwrap().active, "south");
     assert_all_is_at(&shop, "south");
+}
+
+/// Newest first.
+async fn history(shop: &Shop) -> Vec<String> {
+    let entries = shop.world.store.history(9).await.unwrap();
+    entries
+        .iter()
+        .map(|one| format!("{} {} {}: {}", one.what, one.instance, one.result, one.detail))
+        .collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_has_a_cutover_that_was_given_up() {
+    let shop = Shop::new(1);
+    stopped_before_a_start_on(&shop, "south").await;
+    let run = apply::abandon(&process(&shop.world, &shop.config)).await.unwrap();
+    let how = "it came to the step thaw; given up with `honey apply --abandon`";
+    assert_eq!(history(&shop).await, [format!("cutover north → south abandoned: {how}; run {run}")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_has_both_moves_of_an_abort_behind_the_point_of_no_return() {
+    let shop = Shop::new(1);
+    stopped_before_a_start_on(&shop, "south").await;
+    abort(&shop).await.unwrap();
+    let both = [
+        "cutover south → north done: the way back of `honey cutover --abort`",
+        "cutover north → south aborted: `south` was active already; taken back with `honey cutover --abort`",
+    ];
+    assert_eq!(history(&shop).await, both);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_says_how_far_an_aborted_cutover_had_come() {
+    let shop = Shop::new(1);
+    shop.world.script.after("plugin names", "swap", ANY).kill();
+    assert!(shop.world.script.process(cut_over(&shop)).await.is_none());
+    abort(&shop).await.unwrap();
+    let line =
+        "cutover north → south returned: it came to the step swap; taken back with `honey cutover --abort`";
+    assert_eq!(history(&shop).await, [line]);
 }
 
 /// The node is cut off, its worker goes on, and somebody deleted the pod by force.

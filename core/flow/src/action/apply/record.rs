@@ -21,11 +21,7 @@ pub(super) struct RunRecord {
 
 impl RunRecord {
     pub(super) fn of(plan: &Plan) -> Self {
-        let what = match (plan.purpose, plan.rollback) {
-            (Purpose::Destroy, _) => "destroy",
-            (_, Some(_)) if !plan.follows() => "rollback",
-            _ => "apply",
-        };
+        let what = history::of_plan(plan);
         let (kept, summary) = (Kept::of(plan), summary(plan));
         let detail = if kept.why.is_empty() { summary } else { format!("{}: {summary}", kept.why) };
         let applies = plan.purpose == Purpose::Apply && is_about_stack(plan);

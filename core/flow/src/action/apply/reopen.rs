@@ -83,7 +83,7 @@ pub async fn abandon(session: &Session) -> Result<String, FlowError> {
             let finding = Diagnostic::error(codes::NOTHING_TO_RESUME, text).with_help(ending.describe());
             return Err(FlowError::refused(finding));
         }
-        unfinished::abandon(session, &name).await?;
+        unfinished::abandon(session, &name, "given up with `honey apply --abandon`").await?;
         Ok(name)
     }
     .await;

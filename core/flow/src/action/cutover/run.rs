@@ -9,21 +9,25 @@ use honey_model::{Diagnostic, codes};
 use honey_ports::{Event, store::Lock};
 
 use super::{
-    CutoverPlan, Source, Vouched, alive,
+    CutoverPlan, Noted, Source, Vouched, alive,
     changes::refuse_other_singletons,
     queue, role,
     subject::from_state,
     vouched,
-    walk::{CutoverOutcome, walk},
+    walk::{CutoverOutcome, entry, walk},
 };
 use crate::{
     FlowError, Session,
     action::{
+        given_up, history,
         procedure::{self, begin, surroundings},
         unfinished,
     },
     epoch,
 };
+
+/// What the history says of a move that the operator took back.
+const ABORTED: &str = "taken back with `honey cutover --abort`";
 
 /// Runs a cutover from its first step. Before the point of no return a failure, or the operator's request to stop,
 /// brings the source back by itself; the outcome says so. Takes the state lock; each step is journalled.
@@ -63,7 +67,7 @@ pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Resul
         }
         let session = &Box::pin(vouched::settle(session, &mut plan)).await?;
         let procedure = begin(session, lock.as_ref(), run_name, plan.request()).await?;
-        walk(session, lock.as_ref(), procedure, &plan, Route::PLANNED).await
+        walk(session, lock.as_ref(), procedure, &plan, Route::PLANNED, None).await
     }
     .await;
     lock.release().await?;
@@ -100,7 +104,7 @@ pub async fn resume(session: &Session) -> Result<CutoverOutcome, FlowError> {
         if plan.vouched != before && !procedure.was_aborted() {
             procedure.begin_again(plan.request()).await?;
         }
-        walk(session, lock.as_ref(), procedure, &plan, route).await
+        walk(session, lock.as_ref(), procedure, &plan, route, None).await
     }
     .await;
     lock.release().await?;
@@ -122,13 +126,17 @@ pub async fn abort(session: &Session) -> Result<CutoverOutcome, FlowError> {
             let Some(route) = Route::back(position) else {
                 return Err(set_overtaken_aside(session, procedure).await);
             };
-            return walk(session, lock.as_ref(), procedure, &plan, route).await;
+            let remark = aborted(&procedure, &plan);
+            return walk(session, lock.as_ref(), procedure, &plan, route, Some(&remark)).await;
         }
         answers(session, &plan).await?;
         // In the same journal: at no time is a worker stopped and nothing there to go on with.
         let back = plan.reversed();
         procedure.begin_again(back.request()).await?;
-        let outcome = walk(session, lock.as_ref(), procedure, &back, Route::PLANNED).await?;
+        let there = format!("`{}` was active already; {ABORTED}", plan.to);
+        Box::pin(history::note(session, entry(&plan, "aborted", &there))).await;
+        let remark = Some("the way back of `honey cutover --abort`");
+        let outcome = walk(session, lock.as_ref(), procedure, &back, Route::PLANNED, remark).await?;
         Ok(match outcome.active == plan.from {
             true => CutoverOutcome { from: plan.from, to: plan.to, ..outcome },
             // What went back is the way back: production stays at the target.
@@ -138,6 +146,14 @@ pub async fn abort(session: &Session) -> Result<CutoverOutcome, FlowError> {
     .await;
     lock.release().await?;
     result
+}
+
+/// For the history: how far a cutover had come that is taken back before the point of no return.
+fn aborted(procedure: &Procedure<'_>, plan: &CutoverPlan) -> String {
+    let mut steps = plan.steps().iter().map(|&step| Noted { step, source: plan.source });
+    let open = steps.find(|step| procedure.note(step).is_none());
+    let name = open.and_then(|step| serde_json::json!(step).as_str().map(str::to_owned));
+    format!("{}; {ABORTED}", history::came_to(name))
 }
 
 /// The instance that a reverse cutover goes to has to be there.
@@ -180,7 +196,10 @@ async fn position(session: &Session, plan: &CutoverPlan) -> Result<Position, Flo
 
 /// Another move took place since: nobody can go on with the run, which would keep everybody from the next one. Says so.
 async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> FlowError {
-    match session.ports.store.abandon(procedure.run()).await {
+    let run = procedure.run().to_owned();
+    // Its journal is opened once more.
+    drop(procedure);
+    match Box::pin(given_up::set_aside(session, &run, "another move took place since")).await {
         Ok(()) => role::overtaken().into(),
         Err(fault) => fault.into(),
     }
@@ -190,12 +209,13 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
 /// cluster nobody can end that. Gives back who said that `from` is off, if the cutover had that.
 async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Option<Vouched>, FlowError> {
     let looks_after = |request: Request| request.kind.is_maintenance() && request.what["instance"] == from;
-    procedure::set_aside(session, lock, &format!("`{from}` is given up"), looks_after).await?;
+    let why = format!("`{from}` is given up");
+    procedure::set_aside(session, lock, &why, looks_after).await?;
     let store = session.ports.store.as_ref();
     let Some(run) = store.unsealed().await? else { return Ok(None) };
     if unfinished::instance(store, &run).await.as_deref() == Some(from) {
-        unfinished::abandon(session, &run).await?;
-        let message = format!("the unfinished run {run} is set aside: `{from}` is given up");
+        unfinished::abandon(session, &run, &why).await?;
+        let message = format!("the unfinished run {run} is set aside: {why}");
         session.progress.tell(Event::Notice { message });
         return Ok(None);
     }
@@ -203,7 +223,7 @@ async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Opt
         return Ok(None);
     }
     let earlier = open(session, lock).await.ok().map(|(_, earlier)| earlier);
-    store.abandon(&run).await?;
+    Box::pin(given_up::set_aside(session, &run, "a failover takes its place")).await?;
     Ok(earlier.filter(|earlier| earlier.from == from).and_then(|earlier| earlier.vouched))
 }
 

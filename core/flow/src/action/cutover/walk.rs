@@ -39,13 +39,14 @@ pub struct CutoverOutcome {
     pub is_return: bool,
 }
 
-/// Performs step after step. What fails, or is stopped, before the point of no return turns back.
+/// Performs step after step. What fails, or is stopped, before the point of no return turns back. `remark` is for the history.
 pub(super) async fn walk(
     session: &Session,
     lock: &dyn Lock,
     mut procedure: Procedure<'_>,
     plan: &CutoverPlan,
     mut route: Route,
+    remark: Option<&str>,
 ) -> Result<CutoverOutcome, FlowError> {
     let mut session = session.clone();
     let began = Instant::now();
@@ -82,16 +83,10 @@ pub(super) async fn walk(
     let (from, to, active) = (plan.from.clone(), plan.to.clone(), active.clone());
     let word = plan.vouched.as_ref().map(|word| format!("`{from}` was off by the word of {}", word.who));
     let reason = because.as_ref().map(ToString::to_string).or_else(|| plan.because.clone());
-    let detail: Vec<String> = word.into_iter().chain(reason).collect();
-    let entry = HistoryEntry {
-        what: if plan.source == Source::Silent { "failover" } else { "cutover" }.to_owned(),
-        instance: format!("{from} → {to}"),
-        result: if active == to { "done" } else { "returned" }.to_owned(),
-        detail: honey_model::text::visible(&detail.join("; "), 400),
-        seconds: began.elapsed().as_secs_f64(),
-        ..HistoryEntry::default()
-    };
-    history::note(&session, entry).await;
+    let detail: Vec<String> = remark.map(str::to_owned).into_iter().chain(word).chain(reason).collect();
+    let result = if active == to { "done" } else { "returned" };
+    let seconds = began.elapsed().as_secs_f64();
+    history::note(&session, HistoryEntry { seconds, ..entry(plan, result, &detail.join("; ")) }).await;
     let mut names_by_hand = Vec::new();
     // Their vendor did not answer when a failover was planned, or did not move them.
     let are_left = active == to
@@ -119,6 +114,17 @@ pub(super) async fn walk(
         names_by_hand,
         is_return,
     })
+}
+
+/// The line of a move in the project's history.
+pub(super) fn entry(plan: &CutoverPlan, result: &str, detail: &str) -> HistoryEntry {
+    HistoryEntry {
+        what: history::of_move(plan.source).to_owned(),
+        instance: format!("{} → {}", plan.from, plan.to),
+        result: result.to_owned(),
+        detail: honey_model::text::visible(detail, 400),
+        ..HistoryEntry::default()
+    }
 }
 
 /// The way back, as far as the state allows one. A write that failed may have been done.

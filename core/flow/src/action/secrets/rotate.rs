@@ -113,7 +113,7 @@ async fn set_aside(session: &Session, objects: &[Address]) -> Result<(), FlowErr
         plan.only.is_some() && plan.operations.iter().all(|operation| objects.contains(&operation.address))
     };
     match plan.as_ref().is_some_and(is_ours) {
-        true => unfinished::abandon(session, &run).await,
+        true => unfinished::abandon(session, &run, "a rotation takes its place").await,
         false => Err(unfinished::refused(store, &run).await),
     }
 }
@@ -194,7 +194,7 @@ async fn take_back(
         secrets.put(&choice.name, &choice.old).await?;
     }
     if let Some(run) = session.ports.store.unsealed().await? {
-        unfinished::abandon(session, &run).await?;
+        unfinished::abandon(session, &run, "the secret gets its old value again").await?;
     }
     let session = with(session, &choice.name, &choice.old);
     let mut planned = make(&session, instance, options).await?;
