@@ -176,6 +176,21 @@ fn name_of(step: HandoffStep) -> String {
     format!("{step:?}").to_lowercase()
 }
 
+/// The move went on without its names: neither its steps nor its table say that they moved.
+fn without_names(shown: &mut Cutover) {
+    // Where the plan had none, nobody tried.
+    let swap = if shown.names.is_empty() { StepState::Skipped } else { StepState::Failed };
+    shown.names.clear();
+    for step in &mut shown.steps {
+        if step.name == name_of(HandoffStep::Swap) {
+            step.state = swap;
+            "the names were not seen to move".clone_into(&mut step.text);
+        } else if step.name == name_of(HandoffStep::Verify) {
+            step.state = StepState::Skipped;
+        }
+    }
+}
+
 /// Shows how it ended, and asks what has to answer where production is now.
 async fn finding(
     context: &Context,
@@ -217,6 +232,9 @@ async fn finding(
             None => step.state,
         };
         step.seconds = took.map_or(0.0, |(_, seconds)| *seconds);
+    }
+    if outcome.names_stayed {
+        without_names(&mut shown);
     }
     let mut document = serde_json::to_value(&shown).unwrap_or_default();
     document["vendor_calls"] = serde_json::json!(wired.vendor_calls());
@@ -267,4 +285,23 @@ async fn watched(
         return Ok(None);
     }
     Ok(Box::pin(after_cutover(&session(&outcome.to), &session(&outcome.from), outcome)).await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_ui::view::cutover::{Cutover, NameChange, StepState, StepView};
+
+    use super::without_names;
+
+    #[test]
+    fn names_that_stayed_are_not_shown_as_moved() {
+        let done =
+            |name: &str| StepView { name: name.to_owned(), state: StepState::Done, ..StepView::default() };
+        let steps = ["swap", "verify", "thaw"].map(done).to_vec();
+        let mut shown = Cutover { steps, names: vec![NameChange::default()], ..Cutover::default() };
+        without_names(&mut shown);
+        let states: Vec<StepState> = shown.steps.iter().map(|step| step.state).collect();
+        assert_eq!(states, [StepState::Failed, StepState::Skipped, StepState::Done]);
+        assert!(shown.names.is_empty());
+    }
 }

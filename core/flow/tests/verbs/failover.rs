@@ -332,6 +332,21 @@ async fn names_that_nobody_can_move_keep_no_worker_from_its_start() {
     assert_eq!(shop.names.name(START), [FENCED], "its machines hear of it too");
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_history_says_whether_a_failover_moved_the_names() {
+    for (stay, result) in [(true, "partly done"), (false, "done")] {
+        let shop = Shop::new(1);
+        source_is_cut_off(&shop);
+        if stay {
+            shop.world.script.before("plugin names", "swap", ANY).always().fail(for_good());
+        }
+        assert_eq!(fail_over(&shop).await.unwrap().names_stayed, stay);
+        let noted = shop.world.store.history(1).await.unwrap().remove(0);
+        assert_eq!((noted.what.as_str(), noted.result.as_str()), ("failover", result));
+        assert_eq!(noted.detail.contains("`honey dns swap --to south`"), stay, "{noted:?}");
+    }
+}
+
 /// The names have moved, and the operator stops it: the source is needed again, and its machines have to start for that.
 #[tokio::test(start_paused = true)]
 async fn a_failover_that_goes_back_lets_the_source_start() {

@@ -35,6 +35,8 @@ pub struct CutoverOutcome {
     pub restored_because: Option<Fault>,
     /// Addresses of the active instance that names are still to be led to; none where honey did that.
     pub names_by_hand: Vec<String>,
+    /// Whether it went on without the names that honey was to move: their vendor does not show them at the target.
+    pub names_stayed: bool,
     /// Whether honey went back by itself with this move.
     pub is_return: bool,
 }
@@ -78,26 +80,24 @@ pub(super) async fn walk(
         failed = Some(step).filter(|_| !canceled);
         because = Some(if canceled { stopped() } else { fault });
     }
+    let are_left = route.heading() == Heading::Forward && Box::pin(are_names_left(&session, plan)).await;
+    let names_stayed = are_left && session.config.dns.is_some() && plan.is_source_dead(session.off());
     procedure.seal().await?;
     let active = if route.heading() == Heading::Forward { &plan.to } else { &plan.from };
     let (from, to, active) = (plan.from.clone(), plan.to.clone(), active.clone());
     let word = plan.vouched.as_ref().map(|word| format!("`{from}` was off by the word of {}", word.who));
     let reason = because.as_ref().map(ToString::to_string).or_else(|| plan.because.clone());
-    let detail: Vec<String> = remark.map(str::to_owned).into_iter().chain(word).chain(reason).collect();
-    let result = if active == to { "done" } else { "returned" };
+    let stayed = names_stayed.then(|| format!("the names were not seen to move: `honey dns swap --to {to}`"));
+    let detail: Vec<String> =
+        stayed.into_iter().chain(remark.map(str::to_owned)).chain(word).chain(reason).collect();
+    let result = match (active == to, names_stayed) {
+        (true, false) => "done",
+        (true, true) => "partly done",
+        (false, _) => "returned",
+    };
     let seconds = began.elapsed().as_secs_f64();
     history::note(&session, HistoryEntry { seconds, ..entry(plan, result, &detail.join("; ")) }).await;
     let mut names_by_hand = Vec::new();
-    // Their vendor did not answer when a failover was planned, or did not move them.
-    let are_left = active == to
-        && match &plan.dns {
-            Some(dns) if plan.is_source_dead(session.off()) => {
-                let read = timeout(PATIENCE, Box::pin(names::verify(&session, dns))).await;
-                !matches!(read, Ok(Ok(())))
-            }
-            Some(_) => false,
-            None => true,
-        };
     if (session.config.dns.is_none() || are_left)
         && let Ok(state) = session.state().await
     {
@@ -112,8 +112,22 @@ pub(super) async fn walk(
         failed,
         restored_because: because,
         names_by_hand,
+        names_stayed,
         is_return,
     })
+}
+
+/// Whether the names are still to be led to the target: their vendor did not answer when a failover was planned, or did not
+/// move them.
+async fn are_names_left(session: &Session, plan: &CutoverPlan) -> bool {
+    match &plan.dns {
+        Some(dns) if plan.is_source_dead(session.off()) => {
+            let read = timeout(PATIENCE, Box::pin(names::verify(session, dns))).await;
+            !matches!(read, Ok(Ok(())))
+        }
+        Some(_) => false,
+        None => true,
+    }
 }
 
 /// The line of a move in the project's history.
