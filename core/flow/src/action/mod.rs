@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `procedure` | runs of steps that are no plan |
 //! | `unfinished` | the run that was not finished, and the command that ends it |
+//! | `given_up` | a run is set aside, and noted |
 //! | `history` | what stands in the project's history |
 //! | `records` | the workloads that the state has |
 //! | `saved` | whether a saved plan still fits |
