@@ -132,7 +132,7 @@ mod tests {
     }
 
     /// What is found where the registry has said that a tag names this image now.
-    async fn told(state: &State, tag: &str, digit: &str, keeps: bool) -> Vec<Diagnostic> {
+    async fn findings(state: &State, tag: &str, digit: &str, keeps: bool) -> Vec<Diagnostic> {
         let mut world = World::default();
         let plugin = world.capabilities("images");
         if keeps {
@@ -151,15 +151,15 @@ mod tests {
     #[tokio::test]
     async fn an_image_is_at_risk_only_where_its_tag_has_moved_and_nobody_keeps_it() {
         let state = running("a");
-        let found = told(&state, TAG, "b", false).await;
+        let found = findings(&state, TAG, "b", false).await;
         let [one] = &found[..] else { panic!("{found:?}") };
         assert_eq!((one.code.as_str(), one.severity), ("HNY0660", Severity::Note));
         for words in ["api@sha256:aaaaaaaaaaaa", "needed by `south`"] {
             assert!(one.summary.contains(words), "{words}: {}", one.summary);
         }
-        assert!(told(&state, TAG, "a", false).await.is_empty(), "it has not moved");
-        assert!(told(&state, "registry.example/api:2", "b", false).await.is_empty(), "another tag");
-        assert!(told(&state, TAG, "b", true).await.is_empty(), "the plugin keeps it");
-        assert!(told(&running("c"), TAG, "b", false).await.is_empty(), "nobody needs it");
+        assert!(findings(&state, TAG, "a", false).await.is_empty(), "it has not moved");
+        assert!(findings(&state, "registry.example/api:2", "b", false).await.is_empty(), "another tag");
+        assert!(findings(&state, TAG, "b", true).await.is_empty(), "the plugin keeps it");
+        assert!(findings(&running("c"), TAG, "b", false).await.is_empty(), "nobody needs it");
     }
 }
