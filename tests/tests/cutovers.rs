@@ -3,8 +3,8 @@
 //! others scale the worker; somebody applies a fresh clone, puts an old state back, or held the lock on a machine with
 //! another clock. Then one operator or another ends it. Whether two workers ever ran is what the lab saw.
 //!
-//! A few are played with all other tests. `HONEY_LAB_CUTOVERS=2000` plays so many, some hours; `HONEY_LAB_CUTOVER=N` the one
-//! with this seed.
+//! A few are played with all other tests. `HONEY_LAB_CUTOVERS=2000` plays so many, some hours, and `1000..2000` a part of
+//! them; `HONEY_LAB_CUTOVER=N` the one with this seed.
 //!
 //! | File | What it does |
 //! |---|---|
@@ -20,6 +20,7 @@ mod story;
 
 use std::{
     io::Write as _,
+    ops::Range,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{
         Mutex,
@@ -33,13 +34,22 @@ use story::Story;
 
 const RUNS: u64 = 12;
 
+/// Those that are asked for.
+fn seeds() -> Range<u64> {
+    let number = |text: &str| text.parse::<u64>().expect("a number");
+    match (std::env::var("HONEY_LAB_CUTOVER"), std::env::var("HONEY_LAB_CUTOVERS")) {
+        (Ok(seed), _) => number(&seed)..number(&seed) + 1,
+        (_, Ok(many)) => {
+            let (first, end) = many.split_once("..").unwrap_or(("0", &many));
+            number(first)..number(end)
+        }
+        _ => 0..RUNS,
+    }
+}
+
 #[test]
 fn two_workers_never_run_in_a_lab_whatever_happens() {
-    let asked = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
-    let seeds = match asked("HONEY_LAB_CUTOVER") {
-        Some(seed) => seed..seed + 1,
-        None => 0..asked("HONEY_LAB_CUTOVERS").unwrap_or(RUNS),
-    };
+    let seeds = seeds();
     let (next, failed) = (AtomicU64::new(seeds.start), Mutex::new(Vec::new()));
     let play = || {
         let mut shop = None;
