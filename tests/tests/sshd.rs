@@ -43,7 +43,7 @@ fn login() -> String {
 }
 
 fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+    honey_parts::free_port().unwrap()
 }
 
 impl Sshd {

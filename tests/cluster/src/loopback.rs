@@ -6,7 +6,6 @@
 
 use std::{
     fs,
-    net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
 };
@@ -108,7 +107,7 @@ impl Loopback {
         let named = std::env::var_os("KUBEBUILDER_ASSETS").filter(|path| !path.is_empty()).map(PathBuf::from);
         let assets = named.unwrap_or_else(|| parts.clone());
         let folder = tempfile::tempdir().expect("a folder");
-        let [client, peer, api] = free_ports();
+        let [client, peer, api] = [(); 3].map(|()| honey_parts::free_port().expect("a port"));
         let below = folder.path().to_owned();
         let path = |name: &str| below.join(name).display().to_string();
         let (store, voters) = (format!("http://127.0.0.1:{client}"), format!("http://127.0.0.1:{peer}"));
@@ -225,10 +224,4 @@ impl Loopback {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
     }
-}
-
-/// Ports that nobody listens on now.
-fn free_ports() -> [u16; 3] {
-    let listeners = [(); 3].map(|()| TcpListener::bind(("127.0.0.1", 0)).expect("a port"));
-    listeners.map(|listener| listener.local_addr().expect("an address").port())
 }

@@ -7,8 +7,9 @@ use tempfile::{NamedTempFile, TempDir};
 
 use crate::{
     Failure,
+    port::free_port,
     programs::{self, answer},
-    server::{Server, free_port, shared},
+    server::{Server, shared},
 };
 
 /// The only account, which may do everything.

@@ -24,6 +24,7 @@ mod bundled;
 mod gitea;
 mod go;
 mod loki;
+mod port;
 mod postgres;
 mod programs;
 mod redis;
@@ -34,6 +35,7 @@ pub use bundled::{busybox, coredns, flannel, local_path_provisioner};
 pub use gitea::Gitea;
 pub use go::go;
 pub use loki::Loki;
+pub use port::free_port;
 pub use postgres::{Pooler, Postgres, query};
 pub use programs::{
     Cost, PACKAGES, alerting, deny, ensure, ensure_gitea, ensure_traefik, gitea, goose, kube_router, mailer,
@@ -41,7 +43,7 @@ pub use programs::{
 };
 pub use redis::Redis;
 pub use s3::S3;
-pub use server::{Server, free_port, shared};
+pub use server::{Server, shared};
 
 /// Why a server does not run.
 #[derive(Debug, thiserror::Error)]

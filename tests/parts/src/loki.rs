@@ -9,8 +9,9 @@ use tempfile::TempDir;
 
 use crate::{
     Failure, go,
+    port::free_port,
     programs::{answer, build, held},
-    server::{Server, free_port},
+    server::Server,
 };
 
 const VERSION: &str = "v3.7.8";

@@ -4,10 +4,7 @@ use std::{os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 use tempfile::TempDir;
 
-use crate::{
-    Failure, programs,
-    server::{Server, free_port},
-};
+use crate::{Failure, port::free_port, programs, server::Server};
 
 /// Neither of them runs as root.
 fn as_user(program: &Path) -> Command {
@@ -59,7 +56,11 @@ impl Postgres {
             .arg(&data)
             .args(["-p", &port.to_string(), "-h", "127.0.0.1", "-F", "-k"])
             .arg(folder.path());
-        Ok(Self(Server::start(folder, port, &mut server)?))
+        let mut database = Self(Server::start(folder, port, &mut server)?);
+        // It listens before it lets anybody in.
+        let url = database.url();
+        database.0.until("PostgreSQL", || query(&url, "SELECT 1").is_ok())?;
+        Ok(database)
     }
 
     /// Its address.

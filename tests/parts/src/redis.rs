@@ -4,10 +4,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::{
-    Failure,
-    server::{Server, free_port},
-};
+use crate::{Failure, port::free_port, server::Server};
 
 /// A Redis that keeps nothing on a disk.
 pub struct Redis {

@@ -4,10 +4,7 @@ use std::{path::PathBuf, process::Command};
 
 use tempfile::TempDir;
 
-use crate::{
-    Failure, programs,
-    server::{Server, free_port},
-};
+use crate::{Failure, port::free_port, programs, server::Server};
 
 /// The only user.
 const ACCESS_KEY: &str = "honey-test";
@@ -28,6 +25,8 @@ impl S3 {
         let data = folder.path().join("data");
         std::fs::create_dir_all(data.join("state"))?;
         let mut command = Command::new(program);
+        // As stores of vendors do. Without it every request needs a connection of its own.
+        command.arg("--keep-alive");
         command.arg("--port").arg(format!("127.0.0.1:{port}")).arg("posix").arg(&data);
         command.env("ROOT_ACCESS_KEY", ACCESS_KEY).env("ROOT_SECRET_KEY", SECRET_KEY);
         Ok(Self(Server::start(folder, port, &mut command)?))

@@ -23,14 +23,6 @@ pub struct Server {
     pub port: u16,
 }
 
-/// A port that nobody has.
-///
-/// # Errors
-/// Where the machine gives none.
-pub fn free_port() -> std::io::Result<u16> {
-    Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port())
-}
-
 /// Lets boxes and their pods reach a server of loopback at another address of this machine, for as long as this process
 /// runs. `url` has `127.0.0.1:PORT` in it; the same with the other address comes back.
 ///
@@ -70,14 +62,25 @@ impl Server {
         let log = std::fs::File::create(folder.path().join("log"))?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         let mut server = Self { child: command.spawn()?, folder, port };
-        let (started, address) = (Instant::now(), SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        while TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_err() {
-            if server.child.try_wait()?.is_some() || started.elapsed() > UP_LIMIT {
-                return Err(Failure::Tool(format!("{command:?} does not serve: {}", server.log())));
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let listens = || TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok();
+        server.until(&format!("{command:?}"), listens)?;
+        Ok(server)
+    }
+
+    /// Waits until it `serves`, a minute at most.
+    ///
+    /// # Errors
+    /// Where it ends before, or does not; with what it printed.
+    pub(crate) fn until(&mut self, name: &str, serves: impl Fn() -> bool) -> Result<(), Failure> {
+        let started = Instant::now();
+        while !serves() {
+            if self.child.try_wait()?.is_some() || started.elapsed() > UP_LIMIT {
+                return Err(Failure::Tool(format!("{name} does not serve: {}", self.log())));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
-        Ok(server)
+        Ok(())
     }
 
     /// Where it writes.
