@@ -4,7 +4,7 @@ use std::{fs::Permissions, os::unix::fs::PermissionsExt, path::Path as FilePath}
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use honey_model::{Digest, Fault, state::STATE_VERSION, text::visible};
-use object_store::{ObjectStoreExt, PutMode, PutOptions, PutPayload, UpdateVersion, path::Path};
+use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutPayload, UpdateVersion, path::Path};
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -106,6 +106,18 @@ impl Documents<'_> {
         }
         Ok(())
     }
+}
+
+/// Removes objects, with one request where the store can. Idempotent.
+pub(crate) async fn remove(objects: &dyn ObjectStore, places: Vec<Path>) -> Result<(), object_store::Error> {
+    let mut removed = objects.delete_stream(stream::iter(places).map(Ok).boxed());
+    while let Some(one) = removed.next().await {
+        match one {
+            Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
 }
 
 /// Copies everything below a folder from one place to another. Idempotent.

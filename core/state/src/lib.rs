@@ -20,11 +20,13 @@ mod program;
 mod random;
 mod revisions;
 mod runs;
+mod sealed;
 mod shared;
 mod shared_runs;
 mod source;
 pub mod store;
 mod tls;
+mod turns;
 pub mod vault;
 
 pub use home::{Bucket, Database, Home, shares_sessions};

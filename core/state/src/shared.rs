@@ -7,7 +7,10 @@ use honey_ports::store::StateStore as _;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutMode, PutOptions, PutPayload, path::Path};
 use serde::{Deserialize, Serialize};
 
-use crate::{Home, Keys, Options, Rekeyed, Sources, Store, Vault, certify::certify, fault::fault_of};
+use crate::{
+    Home, Keys, Options, Rekeyed, Sources, Store, Vault, certify::certify, fault::fault_of, sealed::Sealed,
+    turns::Turns,
+};
 
 /// The format of a shared state's layout.
 const FORMAT: u32 = 1;
@@ -22,6 +25,7 @@ struct Begun {
 pub struct Shared {
     objects: Arc<dyn ObjectStore>,
     shown: String,
+    turns: Turns,
 }
 
 fn mark() -> Path {
@@ -35,12 +39,12 @@ impl Shared {
     /// HNY0714 where the home's address is none.
     pub fn open(home: &Home) -> Result<Self, Fault> {
         let (objects, shown) = home.open()?;
-        Ok(Self { objects, shown })
+        Ok(Self::on(objects, shown))
     }
 
     /// On a store that is there already.
     pub fn on(objects: Arc<dyn ObjectStore>, shown: impl Into<String>) -> Self {
-        Self { objects, shown: shown.into() }
+        Self { objects, shown: shown.into(), turns: Turns::default() }
     }
 
     /// Its name for people.
@@ -154,12 +158,13 @@ impl Shared {
 
     /// The store of state, run lock and journals at this home.
     pub fn store(&self, options: Options) -> Store {
-        Store::on(self.objects.clone(), &self.shown, options)
+        Store::on(self.objects.clone(), &self.shown, options).counting(self.turns.clone())
     }
 
-    /// The vault at this home: secrets that honey keeps, encrypted to `keys`.
+    /// The vault at this home: secrets that honey keeps, encrypted to `keys`. They are fetched once, and anew after
+    /// each time that a [`Self::store`] of this home has taken the lock.
     pub fn vault(&self, keys: Keys, sources: Sources) -> Vault {
-        Vault::shared(self.objects.clone(), &self.shown, keys, sources)
+        Vault::shared(Sealed::new(self.objects.clone(), &self.shown, keys, self.turns.clone()), sources)
     }
 }
 

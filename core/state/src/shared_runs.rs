@@ -17,6 +17,7 @@ use serde_json::{Value, value::RawValue};
 use tokio::sync::Mutex;
 
 use crate::{
+    documents::remove,
     fault::{fault_of, overtaken},
     journal::{encode, parse},
     runs::{Opened, Runs, checked, missing, names},
@@ -66,20 +67,21 @@ impl SharedRuns {
 
     /// Packs a run that nobody goes on with, and keeps the newest ones.
     async fn pack(&self, run: &str, bytes: Vec<u8>) -> Result<(), Fault> {
-        let done = Path::from(format!("done/{run}"));
-        self.put(&done, bytes, PutMode::Overwrite)
-            .await
-            .map_err(|error| self.fault("pack a run in", &error))?;
-        let mut old = vec![Path::from(format!("open/{run}"))];
-        old.extend(self.list(&format!("runs/{run}")).await?.into_iter().map(|meta| meta.location));
-        let mut packed = self.list("done").await?;
+        let (done, folder) = (Path::from(format!("done/{run}")), format!("runs/{run}"));
+        let put = async {
+            self.put(&done, bytes, PutMode::Overwrite)
+                .await
+                .map_err(|error| self.fault("pack a run in", &error))
+        };
+        let ((), parts, mut packed) = futures::try_join!(put, self.list(&folder), self.list("done"))?;
+        packed.retain(|meta| meta.location != done);
         packed.sort_by_key(|meta| std::cmp::Reverse(meta.last_modified));
-        old.extend(packed.into_iter().skip(self.keep).map(|meta| meta.location));
-        for place in old {
-            match self.objects.delete(&place).await {
-                Ok(()) | Err(object_store::Error::NotFound { .. }) => {}
-                Err(error) => return Err(self.fault("clear up runs in", &error)),
-            }
+        let packed = std::iter::once(done).chain(packed.into_iter().map(|meta| meta.location));
+        let old = parts.into_iter().map(|meta| meta.location).chain(packed.skip(self.keep));
+        // The mark first: with it, a run that has lost its last part is an unfinished one.
+        for places in [vec![Path::from(format!("open/{run}"))], old.collect()] {
+            let removed = remove(self.objects.as_ref(), places).await;
+            removed.map_err(|error| self.fault("clear up runs in", &error))?;
         }
         Ok(())
     }
@@ -93,11 +95,13 @@ impl SharedRuns {
 impl Runs for SharedRuns {
     async fn create(&self, run: &str) -> Result<Box<dyn Journal>, Fault> {
         checked(run)?;
-        let done = self.list("done").await?;
+        // `runs` has the parts of unfinished ones alone.
+        let (done, begun) = futures::try_join!(self.list("done"), self.list("runs"))?;
         let is_done = |name: &String| done.iter().any(|meta| meta.location.filename() == Some(name));
         let run = &names(run).find(|name| !is_done(name)).unwrap_or_default();
         // One that a crash ended before its first record never began.
-        if !self.list(&format!("runs/{run}")).await?.is_empty() {
+        let folder = Path::from(format!("runs/{run}"));
+        if begun.iter().any(|meta| meta.location.prefix_matches(&folder)) {
             let text = format!("there is a run `{run}` in {} already", self.shown);
             return Err(Fault::new(FaultClass::Internal, codes::FILE_FAILED, text));
         }

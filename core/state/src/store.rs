@@ -15,11 +15,11 @@ use honey_ports::{
     Event,
     store::{HistoryEntry, Journal, Lock, LockHolder, StateStore},
 };
-use object_store::{ObjectStore, ObjectStoreExt, PutMode, UpdateVersion, local::LocalFileSystem, path::Path};
+use object_store::{ObjectStore, PutMode, UpdateVersion, local::LocalFileSystem, path::Path};
 use serde::Deserialize;
 
 use crate::{
-    documents::{Documents, Unreadable, copy, decode, encode},
+    documents::{Documents, Unreadable, copy, decode, encode, remove},
     durable::{failed, private_directory, write_private},
     fault::fault_of,
     history,
@@ -27,6 +27,7 @@ use crate::{
     revisions,
     runs::{LocalRuns, Runs},
     shared_runs::SharedRuns,
+    turns::Turns,
 };
 
 pub use crate::options::{Now, Options};
@@ -40,6 +41,7 @@ pub struct Store {
     /// The state's folder, where it is a local one.
     folder: Option<PathBuf>,
     runs: Box<dyn Runs>,
+    turns: Turns,
 }
 
 #[derive(Deserialize)]
@@ -87,7 +89,7 @@ impl Store {
             file: Some(folder.join("lock.json")),
             options,
         };
-        Ok(Self { lease, folder: Some(folder.to_owned()), runs: Box::new(runs) })
+        Ok(Self { lease, folder: Some(folder.to_owned()), runs: Box::new(runs), turns: Turns::default() })
     }
 
     /// On any object store that swaps conditionally, shared by everybody who can reach it.
@@ -95,7 +97,12 @@ impl Store {
         let (shown, keep) = (shown.to_owned(), options.keep);
         let runs = SharedRuns { objects: objects.clone(), shown: shown.clone(), keep };
         let lease = LeaseStore { objects, shown, guard: None, file: None, options };
-        Self { lease, folder: None, runs: Box::new(runs) }
+        Self { lease, folder: None, runs: Box::new(runs), turns: Turns::default() }
+    }
+
+    /// The same, which notes there each time that it has taken the lock.
+    pub(crate) fn counting(self, turns: Turns) -> Self {
+        Self { turns, ..self }
     }
 
     /// Renames the state of a folder, which is somewhere else from now on. Nothing is done to a shared one.
@@ -176,6 +183,15 @@ impl Store {
         Ok(all)
     }
 
+    /// Removes all but the newest of these earlier states.
+    async fn prune(&self, mut versions: Vec<Path>) -> Result<(), Fault> {
+        versions.sort();
+        versions.dedup();
+        versions.truncate(versions.len().saturating_sub(self.lease.options.keep));
+        let removed = remove(self.lease.objects.as_ref(), versions).await;
+        removed.map_err(|error| fault_of("remove an old state in", &self.lease.shown, &error))
+    }
+
     async fn explain(&self, unreadable: Unreadable) -> Fault {
         let shown = &self.lease.shown;
         let why = match unreadable {
@@ -236,7 +252,10 @@ impl StateStore for Store {
         // Held until it is written: of two processes on a local directory one compares after the other has written.
         let _guard = self.lease.guarded().await?;
         let shown = &self.lease.shown;
-        let current = self.get(&Self::state_place()).await?;
+        // What does not rest on another request goes out beside it: the store may be far away.
+        let place = Self::state_place();
+        let (current, mut versions) = futures::try_join!(self.get(&place), self.versions())?;
+        let mut earlier = None;
         let mode = match &current {
             None => PutMode::Create,
             Some((bytes, version)) => {
@@ -251,18 +270,32 @@ impl StateStore for Store {
                 if there.serial != state.serial {
                     return Err(moved(shown, state.serial, there.serial));
                 }
-                let kept =
-                    self.put(&Self::version_place(there.serial), bytes.clone(), PutMode::Overwrite).await;
-                kept.map_err(|error| fault_of("keep the earlier state in", shown, &error))?;
+                earlier = Some((Self::version_place(there.serial), bytes.clone()));
                 if self.lease.guard.is_some() { PutMode::Overwrite } else { PutMode::Update(version.clone()) }
             }
         };
         let next = bytes::Bytes::from(encode_next(state));
-        let written = self.put(&Self::state_place(), next.clone(), mode).await;
+        let keep = async {
+            let Some((place, bytes)) = &earlier else { return Ok(()) };
+            let kept = self.put(place, bytes.clone(), PutMode::Overwrite).await;
+            kept.map_err(|error| fault_of("keep the earlier state in", shown, &error))
+        };
+        let write = self.put(&place, next.clone(), mode);
+        let (kept, written) = match self.folder {
+            // A disk that takes no copy is full.
+            Some(_) => (Ok(keep.await?), write.await),
+            None => futures::join!(keep, write),
+        };
         // An answer that got lost, or comes too late, leaves the write done; and a store may say so of one that it has
         // lost. What follows rests on it. Only this machine's own disk is believed.
         let is_doubtful = written.is_err() || self.folder.is_none();
-        if is_doubtful && self.get(&Self::state_place()).await?.is_none_or(|(now, _)| now != next) {
+        let is_there = async {
+            Ok::<_, Fault>(!is_doubtful || self.get(&place).await?.is_some_and(|(now, _)| now == next))
+        };
+        versions.extend(earlier.map(|(place, _)| place));
+        let pruned = async { if written.is_ok() { self.prune(versions).await } else { Ok(()) } };
+        let (is_there, pruned) = futures::join!(is_there, pruned);
+        if !is_there? {
             return Err(match written {
                 Ok(()) => lost(shown),
                 Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => {
@@ -272,17 +305,13 @@ impl StateStore for Store {
             });
         }
         state.serial += 1;
-        let versions = self.versions().await?;
-        let surplus = versions.len().saturating_sub(self.lease.options.keep);
-        for place in &versions[..surplus] {
-            let removed = self.lease.objects.delete(place).await;
-            removed.map_err(|error| fault_of("remove an old state in", shown, &error))?;
-        }
-        Ok(())
+        kept.and(pruned)
     }
 
     async fn lock(&self, command: &str) -> Result<Box<dyn Lock>, Fault> {
-        Ok(Box::new(self.lease.take(command).await?))
+        let lock = self.lease.take(command).await?;
+        self.turns.begin();
+        Ok(Box::new(lock))
     }
 
     async fn lock_holder(&self) -> Result<Option<LockHolder>, Fault> {

@@ -12,15 +12,15 @@ use std::{
 use async_trait::async_trait;
 use honey_model::{Diagnostic, Fault, FaultClass, Secret, SecretName, codes};
 use honey_ports::Secrets;
-use object_store::ObjectStore;
 use tokio::sync::Mutex;
 
 use crate::{
     durable::{blocking, private_directory},
-    kept::{Folder, Kept, Sealed},
-    keys::Keys,
+    kept::{Folder, Kept},
     program::Programs,
-    random, source,
+    random,
+    sealed::Sealed,
+    source,
 };
 
 /// Reads a variable of the operator's environment.
@@ -145,8 +145,7 @@ impl Vault {
     }
 
     /// The same beside a state that several operators share, encrypted for them.
-    pub fn shared(objects: Arc<dyn ObjectStore>, shown: &str, keys: Keys, sources: Sources) -> Self {
-        let kept = Sealed { objects, shown: shown.to_owned(), keys, read: Mutex::default() };
+    pub(crate) fn shared(kept: Sealed, sources: Sources) -> Self {
         Self { kept: Box::new(kept), folder: None, sources, making: Mutex::new(()) }
     }
 

@@ -1,7 +1,7 @@
 //! A state that moves from a folder to a home that several operators share.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::{collections::BTreeMap, fmt, path::Path, sync::Arc};
+use std::{collections::BTreeMap, fmt, path::Path, sync::Arc, time::Duration};
 
 use futures::stream::BoxStream;
 use honey_model::{Secret, SecretName, State};
@@ -12,10 +12,14 @@ use honey_ports::{
 use honey_state::{Keys, Options, Rekeyed, Shared, Sources, Store, Vault, rekey};
 use object_store::{
     CopyOptions, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta, ObjectStore, PutMode,
-    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result as Stored, local::LocalFileSystem,
-    memory::InMemory, path::Path as Place,
+    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result as Stored,
+    local::LocalFileSystem,
+    memory::InMemory,
+    path::Path as Place,
+    throttle::{ThrottleConfig, ThrottledStore},
 };
 use serde_json::json;
+use tokio::time::Instant;
 
 fn name(text: &str) -> SecretName {
     SecretName::new(text).unwrap()
@@ -249,4 +253,53 @@ async fn a_store_that_does_not_keep_what_a_state_rests_on_is_refused_by_name_and
         assert_eq!(home.check().await.unwrap_err().code, "HNY0717", "{lacks}");
     }
     Shared::on(careless(|mode, _| mode), "memory").begin().await.unwrap();
+}
+
+#[tokio::test]
+async fn secrets_that_the_last_holder_of_the_lock_changed_are_read_anew() {
+    let (objects, key): (Arc<dyn ObjectStore>, _) = (Arc::new(InMemory::new()), Keys::generate());
+    let (store, ours) = inside(&Shared::on(objects.clone(), "memory"), &key);
+    let (_, theirs) = inside(&Shared::on(objects, "memory"), &key);
+    for one in ["rotated", "forgotten", "same"] {
+        theirs.put(&name(one), &Secret::new("old")).await.unwrap();
+    }
+    assert_eq!(ours.get(&name("rotated")).await.unwrap().expose(), b"old");
+
+    theirs.put(&name("rotated"), &Secret::new("new")).await.unwrap();
+    theirs.forget(&name("forgotten")).await.unwrap();
+    theirs.put(&name("added"), &Secret::new("new")).await.unwrap();
+    assert!(ours.exists(&name("added")).await, "that there is none is never remembered");
+    let _lock = store.lock("apply").await.unwrap();
+    assert_eq!(ours.get(&name("rotated")).await.unwrap().expose(), b"new");
+    assert_eq!(ours.stored("").await, ["added", "rotated", "same"].map(name));
+}
+
+/// By a clock that moves only while everybody waits: how many requests go one after another, however many there are.
+#[tokio::test(start_paused = true)]
+async fn a_store_that_is_far_away_is_waited_for_few_times() {
+    let wait = Duration::from_secs(1);
+    let slow = ThrottleConfig {
+        wait_get_per_call: wait,
+        wait_put_per_call: wait,
+        wait_list_per_call: wait,
+        ..ThrottleConfig::default()
+    };
+    let objects: Arc<dyn ObjectStore> = Arc::new(ThrottledStore::new(InMemory::new(), slow));
+    let key = Keys::generate();
+    let (store, theirs) = inside(&Shared::on(objects.clone(), "memory"), &key);
+    let names: Vec<SecretName> = (0..20).map(|number| name(&format!("secret-{number}"))).collect();
+    for one in &names {
+        theirs.put(one, &Secret::new("canary")).await.unwrap();
+    }
+    let mut state = State::empty("shop");
+    store.save(&mut state).await.unwrap();
+
+    let (began, (_, ours)) = (Instant::now(), inside(&Shared::on(objects, "memory"), &key));
+    for one in &names {
+        assert!(ours.exists(one).await && ours.stored("secret-").await.len() == names.len());
+    }
+    assert_eq!(began.elapsed().as_secs(), 2, "a list, and all secrets at once");
+    let began = Instant::now();
+    store.save(&mut state).await.unwrap();
+    assert_eq!(began.elapsed().as_secs(), 3, "compared, written, read again");
 }

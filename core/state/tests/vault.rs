@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, os::unix::fs::PermissionsExt, path::Path, sync:
 
 use honey_model::{Secret, SecretName};
 use honey_ports::Secrets;
-use honey_state::{Keys, Programs, Source, Sources, Vault};
+use honey_state::{Keys, Programs, Shared, Source, Sources, Vault};
 use object_store::memory::InMemory;
 
 fn name(text: &str) -> SecretName {
@@ -314,7 +314,7 @@ async fn a_kept_secret_that_cannot_be_read_is_not_taken_for_gone() {
     let objects: Arc<dyn object_store::ObjectStore> = Arc::new(InMemory::new());
     let open = |team: &[String], own: &Secret| {
         let sources = Sources { named: BTreeMap::new(), environment: Arc::new(|_| None) };
-        Vault::shared(Arc::clone(&objects), "memory", Keys::new(team, own).unwrap(), sources)
+        Shared::on(Arc::clone(&objects), "memory").vault(Keys::new(team, own).unwrap(), sources)
     };
     let one = name("b2.key");
     open(std::slice::from_ref(&ann.1), &ann.0).put(&one, &Secret::new("canary")).await.unwrap();

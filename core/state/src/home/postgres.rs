@@ -47,12 +47,13 @@ pub struct Database {
     pub project: String,
 }
 
-/// One project's rows.
+/// One project's rows. Clones share the connection.
+#[derive(Clone)]
 struct Rows {
     config: Config,
     project: String,
     /// Opened when it is needed, and anew when it broke.
-    client: Mutex<Option<Arc<Client>>>,
+    client: Arc<Mutex<Option<Arc<Client>>>>,
 }
 
 impl fmt::Debug for Rows {
@@ -97,7 +98,7 @@ pub(super) fn open(database: &Database) -> std::result::Result<(Arc<dyn ObjectSt
     }
     let shown =
         format!("postgres://{host}/{} ({})", config.get_dbname().unwrap_or_default(), database.project);
-    let rows = Rows { config, project: database.project.clone(), client: Mutex::new(None) };
+    let rows = Rows { config, project: database.project.clone(), client: Arc::default() };
     Ok((Arc::new(rows), shown))
 }
 
@@ -351,12 +352,8 @@ impl ObjectStore for Rows {
     }
 
     fn delete_stream(&self, locations: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
-        // The stream outlives the borrow: it has a connection of its own.
-        let own = Arc::new(Self {
-            config: self.config.clone(),
-            project: self.project.clone(),
-            client: Mutex::new(None),
-        });
+        // The stream outlives the borrow.
+        let own = Arc::new(self.clone());
         let delete = move |location: Result<Path>| {
             let own = own.clone();
             async move {
@@ -371,8 +368,7 @@ impl ObjectStore for Rows {
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
-        let own =
-            Self { config: self.config.clone(), project: self.project.clone(), client: Mutex::new(None) };
+        let own = self.clone();
         let folder = prefix.map(|prefix| format!("{prefix}/")).unwrap_or_default();
         let listed = async move {
             let statement = format!(
