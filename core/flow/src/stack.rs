@@ -154,7 +154,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     if !refused.is_empty() {
         let finding = |text| {
             Diagnostic::error(codes::NOT_A_SINGLETON_KIND, text)
-                .with_help("a singleton is a Deployment, a StatefulSet or a CronJob that runs once; correct it or take the annotation `honey.dev/singleton` away")
+                .with_help("a singleton is a Deployment, a StatefulSet, a CronJob or a Job that runs once; correct it or take the annotation `honey.dev/singleton` away")
                 .at("stack")
         };
         return Err(FlowError::Diagnostics(refused.into_iter().map(finding).collect()));
@@ -369,7 +369,7 @@ fn pull_secret(config: &Config, stack: &Stack) -> Option<String> {
 /// active instance. Nor does one that is not marked any more, until the active instance has it so.
 pub(crate) fn object(entry: RenderedObject, instance: &str, active: &Active, state: &State) -> StackObject {
     let mut object = entry.object;
-    let singleton = singleton::is_marked(&object) || is_one_elsewhere(&object, instance, active, state);
+    let singleton = singleton::is_moved(&object) || is_one_elsewhere(&object, instance, active, state);
     if singleton && !active.may_run_singletons(instance) {
         singleton::stop(&mut object);
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use honey_config::Config;
 use honey_model::{Address, Desired, Resource, kubernetes::NO_NAMESPACE};
 use honey_ports::cluster::GUARD;
-use honey_rules::guard;
+use honey_rules::{guard, singleton::is_single_job};
 use serde_json::Value;
 
 use super::{Lowering, cluster::kubeconfig_output, own};
@@ -38,16 +38,16 @@ pub(super) fn guarded(
     after: &[Address],
 ) -> Vec<Resource> {
     let singletons = desired.resources.values().filter(|wanted| wanted.desired["singleton"] == true);
-    let singletons: Vec<(Address, Value)> =
-        singletons.map(|wanted| (wanted.address.clone(), wanted.desired["object"].clone())).collect();
+    let singletons: Vec<&Value> = singletons.map(|wanted| &wanted.desired["object"]).collect();
     if singletons.is_empty() || !guard::is_known_to(&config.cluster.k3s.version) {
         return Vec::new();
     }
-    let [policy, binding] = guard::objects(singletons.iter().map(|(_, object)| object), open);
+    let [policy, binding] = guard::objects(singletons, open);
     let both = guard_addresses(instance).into_iter().zip([policy, binding]);
-    for (address, _) in &singletons {
-        if let Some(singleton) = desired.resources.get_mut(address) {
-            singleton.after.extend(guard_addresses(instance));
+    for wanted in desired.resources.values_mut() {
+        // It knows a Job by its mark: a standby has none that it could name.
+        if wanted.desired["singleton"] == true || is_single_job(&wanted.desired["object"]) {
+            wanted.after.extend(guard_addresses(instance));
         }
     }
     let one = |(address, object)| {

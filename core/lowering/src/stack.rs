@@ -38,7 +38,7 @@ impl Lowering<'_> {
                 if let Err(problem) = parameters::fill(self.input.config, &rendered.hidden, &mut object) {
                     self.problems.push(problem);
                 }
-                if entry.singleton {
+                if entry.singleton || singleton::is_single_job(&object) {
                     singleton::never_two(&mut object, &self.input.config.cluster.k3s.version);
                 }
                 object
@@ -82,7 +82,7 @@ impl Lowering<'_> {
                 sources.insert(source, data.into_iter().collect());
             }
         }
-        // The last Job that changes shared data: the next one waits for it.
+        // The last Job that only the active instance runs: the next one waits for it.
         let mut migration: Option<Address> = None;
         // The same of those that charts run as hooks.
         let mut hook: Option<Address> = None;
@@ -127,7 +127,7 @@ impl Lowering<'_> {
                 .filter_map(|source| Address::new(&format!("{instance}/kube/{namespace}/{source}")).ok());
             let first: Vec<Address> = first.chain(namespace_before(namespace, place)).collect();
             wanted.after.extend(first);
-            if is_job(&desired.object) && active_only::is_marked(&desired.object) {
+            if is_job(&desired.object) && active_only::belongs_to_active(&desired.object) {
                 wanted.after.extend(migration.replace(address.clone()));
             }
             if is_job(&desired.object) && is_hook(&desired.object) {
@@ -256,7 +256,7 @@ impl Lowering<'_> {
 /// has it no more. So is what its author wants kept, but for a singleton and what only the active instance has: none runs
 /// on unseen.
 pub(super) fn lifecycle(object: &Value, singleton: bool) -> Lifecycle {
-    let may_run_on = !singleton && !active_only::is_marked(object);
+    let may_run_on = !singleton && !active_only::belongs_to_active(object);
     Lifecycle { adopt: true, keep: may_run_on && is_kept(object), ..Lifecycle::default() }
 }
 

@@ -1,6 +1,6 @@
 //! Jobs that change data which all instances share, like migrations: they
 //! belong to the active instance, and what one instance has done another does
-//! not do again. Pure.
+//! not do again. So does a Job that is a singleton, which is no migration by that. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use crate::{
     hook,
     images::{meant, places},
+    singleton::is_single_job,
     stand_in,
 };
 
@@ -49,7 +50,7 @@ pub fn sort(objects: &mut Vec<RenderedObject>, instance: &str, active: &Active, 
     let others =
         state.resources.iter().any(|(address, record)| is_object(record) && address.scope() != instance);
     objects.retain(|entry| {
-        if !is_marked(&entry.object) {
+        if !belongs_to_active(&entry.object) {
             return true;
         }
         let own = identity(&entry.object).and_then(|own| recorded.get(&own));
@@ -87,8 +88,9 @@ pub fn done_by(state: &State, instance: &str) -> BTreeMap<Address, Value> {
 }
 
 fn done_for_all(state: &State, goes: impl Fn(&Address) -> bool) -> BTreeMap<Address, Value> {
-    let gone = recorded(state)
-        .filter(|(address, object)| goes(address) && is_marked(object) && is_job(object) && is_exact(object));
+    let gone = recorded(state).filter(|(address, object)| {
+        goes(address) && belongs_to_active(object) && is_job(object) && stays_done(object)
+    });
     gone.map(|(address, object)| (address.clone(), object.clone())).collect()
 }
 
@@ -106,7 +108,9 @@ pub(crate) fn done<'a>(state: &'a State, instance: &str) -> Vec<(&'a Address, &'
     let own = |address: &Address| address.scope() == instance;
     let removed = state.completed.iter();
     let mut all: Vec<(&Address, &Value)> = removed.chain(recorded(state)).collect();
-    all.retain(|(address, object)| is_job(object) && (own(address) || is_marked(object)));
+    all.retain(|(address, object)| {
+        is_job(object) && may_be_migration(object) && (own(address) || is_marked(object))
+    });
     all.sort_by_key(|(address, object)| (is_marked(object) && leads(address), own(address)));
     all
 }
@@ -135,6 +139,16 @@ pub fn is_marked(object: &Value) -> bool {
     mark == "true" || *mark == json!(true)
 }
 
+/// Whether only the active instance has it: it is marked so, or is a Job that is a singleton.
+pub fn belongs_to_active(object: &Value) -> bool {
+    is_marked(object) || is_single_job(object)
+}
+
+/// Whether what a Job did may have changed a schema. Who calls it a singleton and nothing else has said that it does not.
+pub(crate) fn may_be_migration(job: &Value) -> bool {
+    is_marked(job) || !is_single_job(job)
+}
+
 /// A record is written when the Job is complete, not before.
 fn done_elsewhere(state: &State, instance: &str, object: &Value) -> bool {
     let Some(wanted) = identity(object) else { return false };
@@ -142,9 +156,15 @@ fn done_elsewhere(state: &State, instance: &str, object: &Value) -> bool {
     let mut all = others.chain(&state.completed);
     all.any(|(address, done)| {
         identity(done).as_ref() == Some(&wanted)
-            && is_exact(done)
+            && stays_done(done)
             && same_work((address.scope(), done), (instance, object))
     })
+}
+
+/// Whether a Job that one instance did counts for others. A migration had better run once more than not at all; a singleton
+/// had not, and a tag that has moved would not start it again where it ran.
+fn stays_done(job: &Value) -> bool {
+    is_single_job(job) || is_exact(job)
 }
 
 /// Whether every image is by digest: what a tag named then, nobody knows.
@@ -207,7 +227,7 @@ fn is_alike(names: [&str; 2], done: &Value, wanted: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{Sorted, done_by_removed, jobs_done, sort};
+    use super::{Sorted, done_by, done_by_removed, jobs_done, sort};
     use honey_catalogue::RenderedObject;
     use honey_model::{Active, Address, Digest, Record, State};
     use honey_plan::{Action, Operation, Plan, Purpose};
@@ -305,6 +325,26 @@ mod tests {
         assert!(!wanted && found.kept == [at("b")].into(), "the other one was ahead: {found:?}");
         let own = state(&[("a", job(&digest("a"))), ("b", job(&digest("a")))]);
         assert!(sorted(job(&digest("a")), "b", &active("b"), &own).0, "its own stays wanted");
+    }
+
+    #[test]
+    fn a_job_that_is_a_singleton_runs_once_for_all_and_is_no_migration() {
+        let single = |image: &str| {
+            let mut job = job(image);
+            job["metadata"]["annotations"] = json!({"honey.dev/singleton": "true"});
+            job
+        };
+        let nothing = state(&[]);
+        assert!(sorted(single("r.io/api:1"), "a", &active("a"), &nothing).0);
+        assert!(!sorted(single("r.io/api:1"), "b", &active("a"), &nothing).0, "a standby");
+        let mut done = state(&[("a", single("r.io/api:1"))]);
+        assert!(!sorted(single("r.io/api:1"), "b", &active("b"), &done).0, "by its tag too");
+        let (wanted, found) = sorted(single("r.io/api:2"), "b", &active("b"), &done);
+        assert!(wanted && found.new == ["migrate"], "another image: {found:?}");
+        assert!(jobs_done(&done, "a").is_empty(), "a rollback would say that the schema has moved on");
+        done.completed = done_by(&done, "a");
+        done.resources.clear();
+        assert!(!sorted(single("r.io/api:1"), "b", &active("b"), &done).0, "where it ran is gone");
     }
 
     /// As kustomize names a `ConfigMap`: by what is in it.

@@ -18,7 +18,7 @@ const ON: [&str; 4] = ["with", "enable", "run", "start"];
 pub fn may_have_to_be(object: &Value) -> bool {
     let annotations = &object["metadata"]["annotations"];
     if object["kind"] == "Job" {
-        return annotations[active_only::MARK].is_null();
+        return annotations[active_only::MARK].is_null() && annotations[MARK].is_null();
     }
     if !can_be(object) || !annotations[MARK].is_null() {
         return false;

@@ -7,8 +7,9 @@ use honey_model::{Address, Record, State, revision::is_job, text::visible};
 use serde_json::{Value, json};
 
 use crate::{
-    active_only::{done, identity, is_marked},
+    active_only::{done, identity, is_marked, may_be_migration},
     node::condition,
+    singleton::is_marked_anywhere,
 };
 
 /// The output of a Job that has what it reported.
@@ -18,9 +19,12 @@ const LONGEST: usize = 100;
 /// How a kubelet says that it cannot pull an image.
 const NOT_PULLED: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"];
 
-/// Whether a live Job that is marked `honey.dev/active-only` works, or will.
+/// Whether a live Job works, or will, that is marked `honey.dev/active-only` or as a singleton. A run of a schedule is waited
+/// for with that.
 pub fn is_at_work(job: &Value) -> bool {
-    is_job(job) && is_marked(job) && is_unfinished(job)
+    let mut owners = job["metadata"]["ownerReferences"].as_array().into_iter().flatten();
+    let is_run = owners.any(|owner| owner["kind"] == "CronJob");
+    is_job(job) && (is_marked(job) || is_marked_anywhere(job) && !is_run) && is_unfinished(job)
 }
 
 /// Whether any live Job works, or will: between two attempts too.
@@ -60,9 +64,9 @@ pub fn outputs(pods: &[Value]) -> Value {
     }
 }
 
-/// What a Job reported when it was done.
+/// What a Job reported when it was done, where that may be the version of a schema.
 pub fn version(record: &Record) -> Option<&str> {
-    record.outputs[REPORTED].as_str()
+    record.outputs[REPORTED].as_str().filter(|_| may_be_migration(&record.attributes["object"]))
 }
 
 /// The same of all Jobs that count for an instance, by name, as [`jobs_done`](crate::active_only::jobs_done) has them.
@@ -81,7 +85,7 @@ mod tests {
     use honey_model::{Active, Address, Found, Ownership, Record, State};
     use serde_json::{Value, json};
 
-    use super::{is_at_work, outputs, versions, without_image};
+    use super::{is_at_work, outputs, version, versions, without_image};
 
     fn job(status: Value) -> Value {
         json!({
@@ -110,6 +114,23 @@ mod tests {
         let mut other = job(json!({ "active": 1 }));
         other["metadata"]["annotations"] = json!({});
         assert!(!is_at_work(&other), "it changes nothing that others share");
+    }
+
+    #[test]
+    fn a_job_that_is_a_singleton_is_waited_for_and_reports_no_version() {
+        let reported = |job: &Value| {
+            let found =
+                Found::new("id", json!({ "object": job }), json!({ "reported": "7" }), Ownership::Ours);
+            version(&Record::of_found("kube-object", "honey", &found, Vec::new())).map(str::to_owned)
+        };
+        let mut single = job(json!({ "active": 1 }));
+        single["metadata"]["annotations"]["honey.dev/singleton"] = json!("true");
+        assert_eq!(reported(&single).as_deref(), Some("7"), "it is marked as a migration too");
+        single["metadata"]["annotations"] = json!({ "honey.dev/singleton": "true" });
+        assert_eq!(reported(&single), None);
+        assert!(is_at_work(&single));
+        single["metadata"]["ownerReferences"] = json!([{ "kind": "CronJob", "name": "digest" }]);
+        assert!(!is_at_work(&single), "a cutover stops its schedule first");
     }
 
     #[test]

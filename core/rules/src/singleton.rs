@@ -1,7 +1,8 @@
 //! Singletons: workloads of which only one may run, over all instances. What
-//! is marked, whether it runs, and how it is stopped. Pure.
+//! is marked, whether it runs, and how it is stopped. A Job is not stopped: it ends by itself, and goes the way of all that
+//! only the active instance has. Pure.
 
-use honey_model::kubernetes::KUBE_OBJECT;
+use honey_model::{kubernetes::KUBE_OBJECT, revision::is_job};
 use serde_json::{Value, json};
 
 use crate::{
@@ -16,6 +17,16 @@ pub(crate) const MARK: &str = "honey.dev/singleton";
 pub fn is_marked(object: &Value) -> bool {
     let mark = &object["metadata"]["annotations"][MARK];
     mark == "true" || *mark == json!(true)
+}
+
+/// Whether it is a singleton that every instance has, and that is stopped on one and started on another: any but a Job.
+pub fn is_moved(object: &Value) -> bool {
+    is_marked(object) && !is_job(object)
+}
+
+/// Whether it is a Job that is marked as a singleton.
+pub fn is_single_job(object: &Value) -> bool {
+    is_marked(object) && is_job(object)
 }
 
 /// Whether somebody has said that it may run on every instance.
@@ -40,7 +51,7 @@ pub fn means(named: &str, kind: &str, name: &str) -> bool {
 
 /// Whether a workload of its kind can be one.
 pub fn can_be(object: &Value) -> bool {
-    matches!(kind(object), "Deployment" | "StatefulSet" | "CronJob")
+    matches!(kind(object), "Deployment" | "StatefulSet" | "CronJob") || is_job(object)
 }
 
 /// Whether the object or the pods that it makes are marked: what a cluster has may be anybody's work.
@@ -80,6 +91,13 @@ pub fn stop(object: &mut Value) {
 pub fn never_two(object: &mut Value, release: &str) {
     let kind = kind(object).to_owned();
     let name = object["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+    if is_job(object) {
+        // Nothing of its pods is touched: with other pods a Job that is complete would be replaced, and run again.
+        replace_when_ended(&mut object["spec"], release);
+        if object["spec"]["parallelism"].is_null() {
+            object["spec"]["parallelism"] = json!(1);
+        }
+    }
     if kind == "CronJob" {
         one_run_after_another(object, release);
         if let Some(template) = object.pointer_mut("/spec/jobTemplate/spec/template") {
@@ -113,16 +131,22 @@ pub fn never_two(object: &mut Value, release: &str) {
     }
 }
 
-/// By itself Kubernetes starts the next run beside one that takes long, and another pod beside one that is evicted and still
-/// ends. Whoever wants a new run to replace the old one keeps that: one that hangs would keep all others from starting.
+/// By itself Kubernetes starts the next run beside one that takes long. Whoever wants a new run to replace the old one keeps
+/// that: one that hangs would keep all others from starting.
 fn one_run_after_another(schedule: &mut Value, release: &str) {
-    /// The first minor version of Kubernetes 1 that follows the policy for pods by itself: the one before drops it.
-    const SINCE: u32 = 29;
     if schedule["spec"]["concurrencyPolicy"] != "Replace" {
         schedule["spec"]["concurrencyPolicy"] = json!("Forbid");
     }
-    let is_known = release::minor(release).is_none_or(|minor| minor >= SINCE);
-    if let Some(run) = schedule.pointer_mut("/spec/jobTemplate/spec").filter(|_| is_known) {
+    if let Some(run) = schedule.pointer_mut("/spec/jobTemplate/spec") {
+        replace_when_ended(run, release);
+    }
+}
+
+/// By itself a Job starts another pod beside one that is evicted and still ends. `run` is its specification.
+fn replace_when_ended(run: &mut Value, release: &str) {
+    /// The first minor version of Kubernetes 1 that follows the policy for pods by itself: the one before drops it.
+    const SINCE: u32 = 29;
+    if release::minor(release).is_none_or(|minor| minor >= SINCE) {
         run["podReplacementPolicy"] = json!("Failed");
     }
 }
@@ -206,15 +230,12 @@ pub fn refusals<'a>(objects: impl IntoIterator<Item = &'a Value> + Clone) -> Vec
 }
 
 fn refusal(object: &Value) -> Option<String> {
+    const AT_A_TIME: &str = "pods at a time (`parallelism`)";
     let why = match kind(object) {
         "DaemonSet" => "a DaemonSet runs a pod on every node",
         "Pod" => "a bare Pod cannot be stopped and started; make it a Deployment with one replica",
-        "Job" => {
-            "a Job runs as soon as it exists; mark it `honey.dev/active-only` if only the active instance may run it"
-        }
-        "CronJob" => {
-            return too_many(object, "/spec/jobTemplate/spec/parallelism", "pods at a time (`parallelism`)");
-        }
+        "Job" if is_job(object) => return too_many(object, "/spec/parallelism", AT_A_TIME),
+        "CronJob" => return too_many(object, "/spec/jobTemplate/spec/parallelism", AT_A_TIME),
         _ if !counts_replicas(object) => "this kind has no replicas to stop it by",
         _ if !can_be(object) => {
             "whoever looks after this kind may run two pods at a time, and a cutover would leave it where it is"
@@ -254,7 +275,9 @@ fn shown(object: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{is_left, is_marked, never_two, refusals, runs, start, stop};
+    use super::{
+        is_called, is_left, is_marked, is_moved, is_single_job, never_two, refusals, runs, start, stop,
+    };
     use serde_json::{Value, json};
 
     const RELEASE: &str = "v1.34.6+k3s1";
@@ -395,6 +418,26 @@ mod tests {
     }
 
     #[test]
+    fn a_job_has_one_pod_at_a_time_and_keeps_its_pods_as_they_are() {
+        let template = json!({"spec": {"restartPolicy": "Never"}});
+        let mut job = marked("Job", json!({"completions": 3, "template": template}));
+        job["apiVersion"] = json!("batch/v1");
+        assert!(is_single_job(&job) && !is_moved(&job) && is_called(&job, "Job/x"));
+        assert_eq!(refusals([&job]), [""; 0]);
+        never_two(&mut job, RELEASE);
+        assert_eq!(
+            job["spec"],
+            json!({"completions": 3, "parallelism": 1, "podReplacementPolicy": "Failed", "template": template})
+        );
+        job["spec"]["parallelism"] = json!(2);
+        let refused = refusals([&job]);
+        assert!(refused.len() == 1 && refused[0].contains("wants 2 pods at a time"), "{refused:?}");
+        job["apiVersion"] = json!("batch.example.com/v1");
+        let refused = refusals([&job]);
+        assert!(refused.len() == 1 && refused[0].contains("no replicas"), "another kind: {refused:?}");
+    }
+
+    #[test]
     fn only_a_cron_job_is_at_rest_by_being_suspended() {
         assert!(!runs(&json!({"kind": "CronJob", "spec": {"suspend": true}})));
         assert!(runs(&json!({"kind": "CronJob", "spec": {"suspend": false, "replicas": 0}})));
@@ -414,7 +457,6 @@ mod tests {
         for (kind, spec, word) in [
             ("DaemonSet", json!({}), "every node"),
             ("Pod", json!({}), "bare Pod"),
-            ("Job", json!({}), "active-only"),
             ("ConfigMap", json!(null), "no replicas"),
             ("Rollout", json!({"replicas": 1}), "leave it where it is"),
             ("ReplicaSet", json!({"replicas": 1}), "leave it where it is"),

@@ -6,7 +6,7 @@
 use std::fs;
 
 use honey_fault_proxy::{Interceptor, Reply, Request};
-use honey_lab::{Effect, FaultRule};
+use honey_lab::{Effect, FaultRule, kube::JobFault};
 use honey_tests::{
     ready::both,
     scene::{Running, Scene},
@@ -254,6 +254,55 @@ fn sequence_7_a_schedule_on_the_standby() {
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(suspended(), [true, false]);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
+}
+
+/// By its tag: a migration would run once more on the other instance.
+fn letter(name: &str, annotations: &Value) -> Value {
+    let container = json!({"name": "letter", "image": "registry.example.com/shop/letter:1"});
+    json!({
+        "apiVersion": "batch/v1", "kind": "Job",
+        "metadata": {"name": name, "namespace": "shop", "annotations": annotations},
+        "spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [container]}}},
+    })
+}
+
+#[test]
+fn sequence_7_a_job_runs_once_though_production_moves() {
+    let mut stack = own_stack::shop();
+    stack["singletons"] = json!(["mailer", "Job/letter"]);
+    let manifest = letter("letter", &json!({})).to_string();
+    let files = [
+        ("k8s/letter.yaml", manifest.as_str()),
+        ("k8s/mailer.yaml", own_stack::WORKER),
+        ("k8s/z.yaml", own_stack::SETTINGS),
+    ];
+    let scene = own_stack::project(stack, &files);
+    scene.honey(&["apply", "--yes"]).done();
+    scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
+    let jobs = |vendor: &str| {
+        let mut all = scene.cluster(vendor).objects("batch", "jobs");
+        all.retain(|one| one["metadata"]["namespace"] == "shop");
+        all
+    };
+    assert_eq!((jobs("hetzner").len(), jobs("ovh").len()), (1, 0));
+    assert_eq!(jobs("hetzner")[0]["spec"]["podReplacementPolicy"], "Failed");
+
+    let by_hand = letter("by-hand", &json!({"honey.dev/singleton": "true"}));
+    let refused = scene.cluster("ovh").write_as("kubectl", &by_hand).unwrap_err();
+    assert!(refused.contains("only once"), "{refused}");
+    let source = scene.cluster("hetzner");
+    source.script_job("by-hand", JobFault::Hang);
+    source.write_as("kubectl", &by_hand).unwrap();
+    let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1);
+    assert!(refused.stderr.contains("Job/by-hand is still at work"), "{}", refused.seen());
+    assert_eq!(scene.workers(), ["hetzner"]);
+    source.delete("batch", "jobs", "shop", "by-hand", &json!({"propagationPolicy": "Foreground"}));
+    scene.until("the Job is gone", || jobs("hetzner").len() == 1);
+
+    scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
+    // No apply would start it there.
+    scene.is_settled();
+    assert_eq!((jobs("hetzner").len(), jobs("ovh").len()), (1, 0));
 }
 
 #[test]

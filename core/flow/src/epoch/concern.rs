@@ -27,6 +27,7 @@ pub(crate) fn starts_one(operation: &Operation) -> bool {
 fn is_one(operation: &Operation) -> bool {
     let Some(desired) = &operation.desired else { return false };
     match operation.kind.as_str() {
+        KUBE_OBJECT if singleton::is_single_job(&desired["object"]) => operation.prior.is_none(),
         KUBE_OBJECT => starts_one(operation),
         // Nobody is led anywhere by a new one.
         RECORD_SET if is_start_fence(operation) => changes_fence(operation),
@@ -75,7 +76,7 @@ pub(crate) fn lost_all_machines<'a>(
 pub(crate) fn stops_one(operation: &Operation) -> bool {
     let (Some(prior), KUBE_OBJECT) = (&operation.prior, operation.kind.as_str()) else { return false };
     let goes_on = |desired: &Value| singleton::runs(&desired["object"]);
-    let ran = singleton::is_marked(&prior["object"]) || prior["singleton"] == true;
+    let ran = singleton::is_moved(&prior["object"]) || prior["singleton"] == true;
     ran && singleton::runs(&prior["object"]) && !operation.desired.as_ref().is_some_and(goes_on)
 }
 
@@ -113,6 +114,17 @@ mod tests {
         assert_eq!(one(Some(worker(0, true)), worker(1, true)), 1);
         assert_eq!(one(Some(worker(1, true)), worker(1, true)), 0, "another image, say");
         assert_eq!(one(None, worker(0, true)) + one(None, worker(3, false)), 0);
+    }
+
+    #[test]
+    fn a_job_that_is_a_singleton_is_asked_for_where_it_is_new() {
+        let job = |mark: &str| {
+            let metadata = json!({"annotations": {"honey.dev/singleton": mark}});
+            json!({"singleton": false, "object": {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata}})
+        };
+        let one = |prior, desired| concerns(&[operation("kube-object", prior, desired)]).len();
+        assert_eq!(one(None, job("true")), 1);
+        assert_eq!(one(Some(job("true")), job("true")) + one(None, job("false")), 0);
     }
 
     #[test]

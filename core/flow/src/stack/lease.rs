@@ -31,10 +31,11 @@ pub(super) async fn means(session: &Session, objects: &[RenderedObject]) -> Mean
     Means { commands, has_program: !session.ports.lease_programs.is_empty() }
 }
 
-/// Whether an object is one of the singletons that are to have a lease.
+/// Whether an object is one of the singletons that are to have a lease. No Job is: with the name of another instance in its
+/// command it would be another Job there, and run again.
 fn is_meant(lease: &Lease, entry: &RenderedObject) -> bool {
     let is_called = |named: &String| singleton::is_called(&entry.object, named);
-    singleton::is_marked(&entry.object)
+    singleton::is_moved(&entry.object)
         && (lease.singletons.is_empty() || lease.singletons.iter().any(is_called))
 }
 
@@ -53,7 +54,7 @@ pub(super) fn hold(
     let wanted = config.stack.as_ref().and_then(|stack| stack.lease.as_ref());
     let Some(lease) = wanted else { return Ok(()) };
     let Some(name) = start_fence_name(config, instance) else { return Err(vec![no_name()]) };
-    let is_one = |entry: &RenderedObject| singleton::is_marked(&entry.object);
+    let is_one = |entry: &RenderedObject| singleton::is_moved(&entry.object);
     let known: BTreeSet<String> = objects
         .iter()
         .filter(|entry| is_one(entry))

@@ -116,8 +116,8 @@ pub(super) fn maybe_singletons(objects: &[RenderedObject]) -> Option<Diagnostic>
     let names: Vec<String> = found.iter().map(|(kind, name)| format!("{kind}/{name}")).collect();
     let text = format!("{} would also run on a standby", visible(&names.join(", "), 300));
     let help = match is_job {
-        true => "where it changes what both share, as a migration does: the annotation `honey.dev/active-only: \"true\"`; where both may \
-                 run it: `\"false\"`"
+        true => "where it changes what both share, as a migration does: the annotation `honey.dev/active-only: \"true\"`; where it is no \
+                 migration and may run only once: `honey.dev/singleton: \"true\"`; where both may run it: `\"false\"`"
             .to_owned(),
         false => format!(
             "where only the active instance may run it: `singletons = [\"{}\"]` under [stack]; where both may: the annotation \

@@ -11,6 +11,7 @@ use honey_lowering::{keys_used_by_pods, pod_of};
 use honey_model::{
     Diagnostic, ImageReference, codes,
     kubernetes::{group_of, namespaced},
+    revision::is_job,
 };
 use honey_reach::path_of;
 use honey_rules::{autoscaler, maybe_singleton::may_have_to_be, pages, singleton};
@@ -86,7 +87,9 @@ fn read(objects: &[RenderedObject]) -> Proposal {
         let (_, kind, namespace, name) = object.identity();
         *proposal.objects.entry(kind.to_owned()).or_default() += 1;
         brought.extend(secret_of(&object.object));
-        let is_one = singleton::can_be(&object.object) && may_have_to_be(&object.object);
+        // Only its author knows whether a Job is a migration: a plan asks.
+        let is_one =
+            singleton::can_be(&object.object) && !is_job(&object.object) && may_have_to_be(&object.object);
         if is_one && is_accepted_as_one(&object.object, &all) {
             let is_alone = all.iter().filter(|other| singleton::is_called(other, name)).count() == 1;
             let called = if is_alone { name.to_owned() } else { format!("{kind}/{name}") };

@@ -226,13 +226,13 @@ impl Kind for KubeObject {
         let name = name_of(&desired.object)?;
         let cluster = self.0.cluster(context, kubeconfig).await?;
         let is_job = name.kind == "Job";
-        if is_job && active_only::is_marked(&desired.object) {
+        if is_job && active_only::belongs_to_active(&desired.object) {
             migration::ended(context, cluster.as_ref(), Some(&name)).await?;
         }
-        if (desired.singleton && runs(&desired.object)) || active_only::is_marked(&desired.object) {
+        if (desired.singleton && runs(&desired.object)) || active_only::belongs_to_active(&desired.object) {
             let active = self.0.store.load().await?.map(|state| state.active).unwrap_or_default();
             epoch::enter(context, cluster.as_ref(), &active, &desired.instance).await?;
-            if desired.singleton {
+            if desired.singleton || singleton::is_single_job(&desired.object) {
                 guard::opened(context, cluster.as_ref()).await?;
             }
         }

@@ -205,7 +205,7 @@ pub(super) async fn migrations(
     let namespace = job.namespace.as_deref().unwrap_or("default");
     let (name, namespace) = (visible(&job.name, 100), visible(namespace, 100));
     Err(format!(
-        "Job/{name} changes shared data on `{from}`; run the same command again when it has ended, or once you are sure \
+        "Job/{name} is still at work on `{from}`; run the same command again when it has ended, or once you are sure \
          that it may be stopped: `kubectl delete job {name} --namespace {namespace}` there"
     ))
 }

@@ -308,7 +308,8 @@ async fn ready(session: &Session, plan: &CutoverPlan, instance: &str) -> Result<
     Ok(())
 }
 
-/// Singletons that run on an instance and are not among those that are `planned` to run.
+/// Singletons that run on an instance and are not among those that are `planned` to run. No Job is one of them: it ends by
+/// itself, and is waited for as migrations are.
 pub(super) async fn unplanned(
     session: &Session,
     cluster: &dyn Cluster,
@@ -326,7 +327,11 @@ pub(super) async fn unplanned(
                 && (singleton.replicas > 0 || one.wanted == 0)
         })
     };
-    Ok(all.into_iter().filter(|one| one.runs() && !known(one)).map(|one| one.name).collect())
+    Ok(all
+        .into_iter()
+        .filter(|one| one.runs() && one.object.kind != "Job" && !known(one))
+        .map(|one| one.name)
+        .collect())
 }
 
 fn context(session: &Session, instance: &str, name: &str) -> CallContext {

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{Source, checks::Judged};
 
-/// Whether no Job changes shared data. Each ends by itself.
+/// Whether no Job is at work that changes shared data or is a singleton. Each ends by itself.
 pub(crate) const MIGRATIONS: &str = "source's migrations have ended";
 /// Whether nothing of the target is down.
 pub(super) const NODES: &str = "target's nodes are ready";
