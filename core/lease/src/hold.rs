@@ -25,7 +25,7 @@ use crate::ask;
 /// The argument by which the program becomes the command.
 pub(crate) const BECOME: &str = "become";
 /// This program, also where another version has taken the place of its file.
-const ITSELF: &str = "/proc/self/exe";
+pub(crate) const ITSELF: &str = "/proc/self/exe";
 /// How the container ends when the lease has run out: it may be tried again (`EX_TEMPFAIL`).
 const RUN_OUT: u8 = 75;
 /// How often the lease is looked at where nothing happens.

@@ -16,6 +16,7 @@
 //! | `question` | a question to a DNS server, and what the answer says; pure |
 //! | `terms` | what a container runs instead of its command; pure |
 //! | `main`, `hold`, `ask` | the program: processes and signals, sockets |
+//! | `copy` | the program brings itself from its image into a volume |
 
 mod lease;
 mod question;
@@ -27,7 +28,7 @@ use std::time::Duration;
 pub use lease::{Lease, Order};
 pub use question::Question;
 pub use says::{FENCED, MAY_START, Says, Wording};
-pub use terms::{FILE, FOLDER, PROGRAM, STARTED, Terms};
+pub use terms::{COPY, FILE, FOLDER, PROGRAM, STARTED, Terms};
 
 /// The program's version: honey's, and a number that grows whenever pods call it in a new way. A cluster gets the program
 /// anew where it has another version.

@@ -8,6 +8,8 @@ pub const FILE: &str = "lease";
 pub const PROGRAM: &str = "/.honey/lease";
 /// The argument by which it tells, inside a container, whether the command runs there: it ends well only then.
 pub const STARTED: &str = "started";
+/// The argument by which it copies itself to the path that follows: its image has no other program that could.
+pub const COPY: &str = "copy";
 
 /// Arguments around what is held.
 const HOLD: &str = "hold";
