@@ -2,7 +2,7 @@
 //! like. The binary embeds it beside the plugins. A machine that cannot build one gets a honey without it, which says so
 //! where a configuration wants leases.
 
-use std::{fs, path::Path, sync::Once};
+use std::{fs, sync::Once};
 
 use crate::{
     plugins::install_target,
@@ -27,7 +27,12 @@ pub(crate) fn build() {
     });
 }
 
-fn one(processor: &str, target: &str) -> Result<(), Failure> {
+/// Builds all of them; gives back each processor with its program.
+pub(crate) fn programs() -> Result<Vec<(&'static str, Vec<u8>)>, Failure> {
+    TARGETS.into_iter().map(|(processor, target)| Ok((processor, compile(target)?))).collect()
+}
+
+fn compile(target: &str) -> Result<Vec<u8>, Failure> {
     install_target(target).map_err(|failure| Failure::Holds(failure.to_string()))?;
     let mut command = cargo(&["build", "--quiet", "--package", "honey-lease", "--bin", "honey-lease"]);
     command.args(["--profile", "plugin", "--target", target]);
@@ -36,8 +41,11 @@ fn one(processor: &str, target: &str) -> Result<(), Failure> {
     command.env(linker, "rust-lld");
     run(command)?;
     let built = target_directory().join(target).join("plugin/honey-lease");
-    let failed = |path: &Path, error| Failure::File { path: path.to_owned(), error };
-    let program = fs::read(&built).map_err(|error| failed(&built, error))?;
+    fs::read(&built).map_err(|error| Failure::File { path: built, error })
+}
+
+fn one(processor: &str, target: &str) -> Result<(), Failure> {
+    let program = compile(target)?;
     if program.len() > LARGEST {
         let text = format!("the program has {} bytes, and a ConfigMap holds {LARGEST}", program.len());
         return Err(Failure::Holds(text));
@@ -47,5 +55,5 @@ fn one(processor: &str, target: &str) -> Result<(), Failure> {
     if fs::read(&place).is_ok_and(|there| there == program) {
         return Ok(());
     }
-    fs::write(&place, program).map_err(|error| failed(&place, error))
+    fs::write(&place, program).map_err(|error| Failure::File { path: place, error })
 }

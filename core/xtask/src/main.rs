@@ -10,6 +10,7 @@ mod contract;
 mod control_plane;
 mod crash;
 mod demo;
+mod image;
 mod lease;
 mod model;
 mod plugins;
@@ -40,6 +41,8 @@ enum Verb {
         #[arg(long)]
         release: bool,
     },
+    /// Write the program of leases as an image for every processor, and say how it is pushed.
+    Image,
     /// Run every test.
     Test(test::Arguments),
     /// Play the runbook's story on the lab.
@@ -66,6 +69,7 @@ fn main() -> ExitCode {
     let result = match Arguments::parse().verb {
         Verb::Plugins(arguments) => return plugins::run(&arguments),
         Verb::Build { release } => build::build_honey(release).map(|path| println!("{}", path.display())),
+        Verb::Image => image::run_verb(),
         Verb::Test(arguments) => test::run_verb(&arguments),
         Verb::Demo(arguments) => demo::run(&arguments),
         Verb::Bench(arguments) => bench::run(&arguments),

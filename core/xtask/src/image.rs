@@ -1,0 +1,181 @@
+//! `cargo xtask image`: the program of leases as an image for every processor, in an archive by the OCI image layout. The
+//! image has that one file and no date, so the same programs give the same bytes.
+
+use std::{collections::BTreeMap, fs, io, path::PathBuf};
+
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+use tar::{Builder, EntryType, Header};
+
+use crate::{
+    lease,
+    workspace::{Failure, target_directory},
+};
+
+const INDEX: &str = "application/vnd.oci.image.index.v1+json";
+const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
+const CONFIG: &str = "application/vnd.oci.image.config.v1+json";
+/// Not compressed: another version of a compressor would give another digest.
+const LAYER: &str = "application/vnd.oci.image.layer.v1.tar";
+/// The program in the image's root, and its entrypoint.
+const FILE: &str = "honey-lease";
+/// Nobody, by number: of a name a kubelet cannot tell that it is not root.
+const USER: &str = "65534:65534";
+
+/// Runs the verb.
+pub(crate) fn run_verb() -> Result<(), Failure> {
+    let (path, hash) = write()?;
+    let path = path.display();
+    // A tag that never moves: some registries remove what no tag names.
+    let tag = &hash[..12];
+    println!("{path}\nsha256:{hash}\n");
+    println!("Push it to a registry of yours, with its host and a name for HOST/NAME:\n");
+    println!("    skopeo copy --all --preserve-digests 'oci-archive:{path}' docker://HOST/NAME:{tag}\n");
+    println!("Then write under [stack.lease]:\n");
+    println!("    image = \"HOST/NAME@sha256:{hash}\"");
+    Ok(())
+}
+
+/// Builds the programs and writes the archive; gives back its path, and the hex digits of the image's digest.
+pub(crate) fn write() -> Result<(PathBuf, String), Failure> {
+    let path = target_directory().join("honey-lease.tar");
+    let failed = |error| Failure::File { path: path.clone(), error };
+    let (archive, hash) = archive(&lease::programs()?).map_err(failed)?;
+    fs::write(&path, archive).map_err(failed)?;
+    Ok((path, hash))
+}
+
+/// The archive for these processors with their programs, and the hex digits of the image's digest. Pure.
+fn archive(programs: &[(&str, Vec<u8>)]) -> io::Result<(Vec<u8>, String)> {
+    let (mut files, mut manifests) = (Files::new(), Vec::new());
+    for (processor, program) in programs {
+        let root = Files::from([(FILE.to_owned(), program.clone())]);
+        let layer = blob(&mut files, LAYER, pack(&root, 0o555)?);
+        let config = json!({
+            "architecture": processor, "os": "linux",
+            "config": { "User": USER, "Entrypoint": [format!("/{FILE}")] },
+            "rootfs": { "type": "layers", "diff_ids": [layer["digest"]] },
+        });
+        let config = blob(&mut files, CONFIG, bytes(&config));
+        let manifest =
+            json!({ "schemaVersion": 2, "mediaType": MANIFEST, "config": config, "layers": [layer] });
+        let mut manifest = blob(&mut files, MANIFEST, bytes(&manifest));
+        manifest["platform"] = json!({ "architecture": processor, "os": "linux" });
+        manifests.push(manifest);
+    }
+    let image = index(&manifests);
+    let digits = hash(&image);
+    // The archive's own index lists images, and this is one.
+    let image = blob(&mut files, INDEX, image);
+    files.insert("index.json".to_owned(), index(&[image]));
+    files.insert("oci-layout".to_owned(), bytes(&json!({ "imageLayoutVersion": "1.0.0" })));
+    Ok((pack(&files, 0o644)?, digits))
+}
+
+/// Contents by their paths.
+type Files = BTreeMap<String, Vec<u8>>;
+
+/// Adds content under its digest; gives back what refers to it.
+fn blob(files: &mut Files, media_type: &str, content: Vec<u8>) -> Value {
+    let (digits, size) = (hash(&content), content.len());
+    files.insert(format!("blobs/sha256/{digits}"), content);
+    json!({ "mediaType": media_type, "digest": format!("sha256:{digits}"), "size": size })
+}
+
+fn index(manifests: &[Value]) -> Vec<u8> {
+    bytes(&json!({ "schemaVersion": 2, "mediaType": INDEX, "manifests": manifests }))
+}
+
+fn bytes(document: &Value) -> Vec<u8> {
+    document.to_string().into_bytes()
+}
+
+fn hash(content: &[u8]) -> String {
+    hex::encode(Sha256::digest(content))
+}
+
+/// A tar archive that has nothing of this machine or this moment.
+fn pack(files: &Files, mode: u32) -> io::Result<Vec<u8>> {
+    let mut archive = Builder::new(Vec::new());
+    for (path, content) in files {
+        let mut header = Header::new_ustar();
+        header.set_entry_type(EntryType::Regular);
+        header.set_size(content.len() as u64);
+        header.set_mode(mode);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_mtime(0);
+        archive.append_data(&mut header, path, content.as_slice())?;
+    }
+    archive.into_inner()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use serde_json::{Value, json};
+    use tar::Archive;
+
+    use super::{Files, archive, hash};
+
+    fn programs() -> [(&'static str, Vec<u8>); 2] {
+        [("amd64", b"one program".to_vec()), ("arm64", b"another".to_vec())]
+    }
+
+    /// The files of a tar archive, which all have this mode, and no date.
+    fn unpack(packed: &[u8], mode: u32) -> Files {
+        let (mut packed, mut files) = (Archive::new(packed), Files::new());
+        for entry in packed.entries().unwrap() {
+            let (mut entry, mut content) = (entry.unwrap(), Vec::new());
+            assert_eq!((entry.header().mode().unwrap(), entry.header().mtime().unwrap()), (mode, 0));
+            entry.read_to_end(&mut content).unwrap();
+            files.insert(entry.path().unwrap().display().to_string(), content);
+        }
+        files
+    }
+
+    /// What a descriptor refers to, which has its digest and its size.
+    fn follow<'a>(files: &'a Files, descriptor: &Value) -> &'a [u8] {
+        let digits = descriptor["digest"].as_str().unwrap().strip_prefix("sha256:").unwrap();
+        let content = &files[&format!("blobs/sha256/{digits}")];
+        assert_eq!(hash(content), digits);
+        assert_eq!(descriptor["size"], content.len());
+        content
+    }
+
+    fn read(content: &[u8]) -> Value {
+        serde_json::from_slice(content).unwrap()
+    }
+
+    #[test]
+    fn the_digest_leads_to_the_program_of_each_processor() {
+        let (packed, digits) = archive(&programs()).unwrap();
+        let files = unpack(&packed, 0o644);
+        assert_eq!(read(&files["oci-layout"])["imageLayoutVersion"], "1.0.0");
+        let listed = read(&files["index.json"]);
+        assert_eq!(listed["manifests"].as_array().map(Vec::len), Some(1));
+        assert_eq!(listed["manifests"][0]["digest"], format!("sha256:{digits}"));
+        let image = read(follow(&files, &listed["manifests"][0]));
+        for (number, (processor, program)) in programs().into_iter().enumerate() {
+            let descriptor = &image["manifests"][number];
+            assert_eq!(descriptor["platform"], json!({ "architecture": processor, "os": "linux" }));
+            let manifest = read(follow(&files, descriptor));
+            let (config, layer) = (read(follow(&files, &manifest["config"])), &manifest["layers"][0]);
+            assert_eq!(config["architecture"], processor);
+            assert_eq!(config["config"], json!({ "User": "65534:65534", "Entrypoint": ["/honey-lease"] }));
+            assert_eq!(config["rootfs"]["diff_ids"], json!([layer["digest"]]));
+            let root = unpack(follow(&files, layer), 0o555);
+            assert_eq!(root, Files::from([("honey-lease".to_owned(), program)]));
+        }
+    }
+
+    #[test]
+    fn the_same_programs_give_the_same_bytes() {
+        let first = archive(&programs()).unwrap();
+        assert_eq!(archive(&programs()).unwrap(), first);
+        let mut changed = programs();
+        changed[1].1.push(0);
+        assert_ne!(archive(&changed).unwrap().1, first.1);
+    }
+}
