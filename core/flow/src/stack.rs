@@ -159,6 +159,8 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
         };
         return Err(FlowError::Diagnostics(refused.into_iter().map(finding).collect()));
     }
+    // From here on its image is one like any other: asked for, followed by a standby, pulled with its registry's account.
+    lease::bring(&mut rendered, &session.config);
     let texts = pin::texts(&rendered);
     let mut resolved = resolve::resolve(session, needed, texts.iter().map(String::as_str)).await?;
     resolved.extend(named);

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use honey_lease::VERSION;
 use honey_model::{Address, Desired, Resource, kubernetes::NO_NAMESPACE};
-use honey_rules::lease::{NAME, is_held};
+use honey_rules::lease::{NAME, needs_config_map};
 
 use super::{Lowering, cluster::kubeconfig_output, own};
 use crate::spec::{LEASE_PROGRAM, LeaseProgram};
 
 impl Lowering<'_> {
-    /// None where no singleton has a lease.
+    /// None where no singleton has a lease, or the program comes from an image.
     pub(super) fn lease_programs(&mut self) {
         let base = self.base();
         for program in programs(&mut self.desired, self.input.instance, &base) {
@@ -25,7 +25,7 @@ pub(super) fn programs(desired: &mut Desired, instance: &str, base: &[Address]) 
     let mut users: BTreeMap<String, Vec<Address>> = BTreeMap::new();
     for wanted in desired.resources.values() {
         let object = &wanted.desired["object"];
-        let namespace = object["metadata"]["namespace"].as_str().filter(|_| is_held(object));
+        let namespace = object["metadata"]["namespace"].as_str().filter(|_| needs_config_map(object));
         if let Some(namespace) = namespace {
             users.entry(namespace.to_owned()).or_default().push(wanted.address.clone());
         }
@@ -51,6 +51,7 @@ pub(super) fn programs(desired: &mut Desired, instance: &str, base: &[Address]) 
 #[cfg(test)]
 mod tests {
     use honey_model::{Address, Desired};
+    use honey_rules::lease::{bring, hold};
     use serde_json::{Value, json};
 
     use super::programs;
@@ -83,5 +84,19 @@ mod tests {
         assert_eq!(found[0].after, [access, namespace]);
         assert_eq!(desired.resources[&worker].after, [program]);
         assert!(desired.resources[&api].after.is_empty());
+    }
+
+    #[test]
+    fn no_program_is_made_for_pods_that_take_it_from_an_image() {
+        let pod = json!({ "containers": [{ "name": "worker", "command": ["/worker"] }] });
+        let mut object = json!({ "apiVersion": "apps/v1", "kind": "Deployment",
+            "metadata": { "name": "worker", "namespace": "shop" }, "spec": { "template": { "spec": pod } } });
+        bring(&mut object, "r.io/lease");
+        hold(&mut object, "a.example", 300, |_| Err("nobody was asked".to_owned())).unwrap();
+        let worker = at(&["a", "kube", "shop", "Deployment", "worker"]);
+        let mut desired = Desired::default();
+        desired.add(own(worker.clone(), "kube-object", &json!({ "object": object }), "stack")).unwrap();
+        assert!(programs(&mut desired, "a", &[]).is_empty());
+        assert!(desired.resources[&worker].after.is_empty());
     }
 }

@@ -1,17 +1,20 @@
 //! A lease for the pods of a singleton ([`honey_lease`]): their containers run its program, and that runs their command.
-//! The program comes to them in a `ConfigMap`, so no image is needed for it. Pure.
+//! The program comes to them in a `ConfigMap`, so no image is needed for it; or from an image, where one is named. Pure.
 
 use std::{collections::BTreeSet, time::Duration};
 
-use honey_lease::{FOLDER, PROGRAM, SPREAD, STARTED, Terms};
+use honey_lease::{COPY, FOLDER, PROGRAM, SPREAD, STARTED, Terms};
 use serde_json::{Value, json};
 
 use crate::images::{pod, pod_mut};
 
-/// The `ConfigMap` with the program, in the namespace of the pods; and their volume.
+/// The `ConfigMap` with the program, in the namespace of the pods; their volume; and the init container that fills it
+/// instead.
 pub const NAME: &str = "honey-lease";
 /// Everybody may run the program, and nobody changes it.
 const MODE: u32 = 0o555;
+/// Who copies the program from its image, whoever the pod's own containers are.
+const NOBODY: u32 = 65534;
 
 /// What an image runs where its container does not say it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +23,34 @@ pub struct ImageCommand {
     pub entrypoint: Vec<String>,
     /// What follows, unless the container has `args`.
     pub cmd: Vec<String>,
+}
+
+/// Has the pods of an object take the program from an image, whose entrypoint it is: it copies itself into their volume
+/// before any other container starts, for sidecars run it too. Comes before [`hold`].
+pub fn bring(object: &mut Value, image: &str) {
+    let Some(pod) = pod_mut(object) else { return };
+    let mut copier = json!({
+        "name": NAME, "image": image, "imagePullPolicy": "IfNotPresent", "args": [COPY, PROGRAM],
+        "volumeMounts": [{ "name": NAME, "mountPath": FOLDER }],
+        // The strictest of the standards that Kubernetes has for pods.
+        "securityContext": {
+            "runAsNonRoot": true, "runAsUser": NOBODY, "readOnlyRootFilesystem": true,
+            "allowPrivilegeEscalation": false, "capabilities": { "drop": ["ALL"] },
+            "seccompProfile": { "type": "RuntimeDefault" },
+        },
+    });
+    // Quotas and ranges that take that container take this one. They never run together, so the pod asks for no more than
+    // before, and keeps its class of service.
+    if let Some(resources) = pod["containers"][0].get("resources") {
+        copier["resources"] = resources.clone();
+    }
+    put_first(&mut pod["initContainers"], copier);
+    put_first(&mut pod["volumes"], json!({ "name": NAME, "emptyDir": {} }));
+}
+
+/// Whether a pod takes the program from an image.
+fn is_brought(pod: &Value) -> bool {
+    pod["initContainers"].as_array().is_some_and(|all| all.iter().any(|one| one["name"] == NAME))
 }
 
 /// Has every container of an object's pods hold a lease of so many seconds, asked for below `name`, while its command
@@ -60,8 +91,10 @@ pub fn hold(
             container["startupProbe"] = until_started();
         }
     }
-    let program = json!({ "name": NAME, "defaultMode": MODE });
-    put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
+    if !is_brought(pod) {
+        let program = json!({ "name": NAME, "defaultMode": MODE });
+        put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
+    }
     Ok(())
 }
 
@@ -110,6 +143,11 @@ pub fn processor(nodes: &BTreeSet<String>, has: impl Fn(&str) -> bool) -> Result
 /// Whether the pods of an object need the program.
 pub fn is_held(object: &Value) -> bool {
     pod(object).into_iter().flat_map(lasting).any(|container| terms_of(container).is_some())
+}
+
+/// Whether they need it in the `ConfigMap`, which has it for one processor.
+pub fn needs_config_map(object: &Value) -> bool {
+    is_held(object) && !pod(object).is_some_and(is_brought)
 }
 
 /// How long the pods of an object may work after the name was changed; none where one of their containers has no lease.
@@ -178,7 +216,9 @@ mod tests {
 
     use serde_json::{Value, json};
 
-    use super::{ImageCommand, ends_within, hold, images_to_ask, is_held, processor, rename};
+    use super::{
+        ImageCommand, bring, ends_within, hold, images_to_ask, is_held, needs_config_map, processor, rename,
+    };
 
     fn schedule(pod: Value) -> Value {
         json!({ "apiVersion": "batch/v1", "kind": "CronJob",
@@ -210,6 +250,39 @@ mod tests {
         rename(&mut object, "south.example");
         let renamed = object.pointer("/spec/jobTemplate/spec/template/spec/containers/0/command/2").unwrap();
         assert_eq!(renamed, "south.example");
+    }
+
+    #[test]
+    fn from_an_image_the_program_is_there_before_any_other_container_starts() {
+        let resources = json!({ "limits": { "cpu": "1", "memory": "64Mi" } });
+        let mut object = schedule(json!({
+            "initContainers": [{ "name": "replicate", "command": ["/replicate"], "restartPolicy": "Always" }],
+            "containers": [{ "name": "report", "command": ["/report"], "resources": resources }],
+        }));
+        let mut without = object.clone();
+        hold(&mut without, "north.example", 300, unknown).unwrap();
+        bring(&mut object, "r.io/lease");
+        assert!(images_to_ask(&object).is_empty());
+        hold(&mut object, "north.example", 300, unknown).unwrap();
+        assert_eq!((needs_config_map(&without), needs_config_map(&object)), (true, false));
+        assert_eq!(ends_within(&object), Some(Duration::from_mins(6)));
+
+        let at = "/spec/jobTemplate/spec/template/spec";
+        let (pod, without) = (object.pointer(at).unwrap(), without.pointer(at).unwrap());
+        assert_eq!(pod["volumes"], json!([{ "name": "honey-lease", "emptyDir": {} }]));
+        assert_eq!(pod["containers"], without["containers"]);
+        assert_eq!(pod["initContainers"][1], without["initContainers"][0]);
+        let copier = json!({
+            "name": "honey-lease", "image": "r.io/lease", "imagePullPolicy": "IfNotPresent",
+            "args": ["copy", "/.honey/lease"], "resources": resources,
+            "volumeMounts": [{ "name": "honey-lease", "mountPath": "/.honey" }],
+            "securityContext": {
+                "runAsNonRoot": true, "runAsUser": 65534, "readOnlyRootFilesystem": true,
+                "allowPrivilegeEscalation": false, "capabilities": { "drop": ["ALL"] },
+                "seccompProfile": { "type": "RuntimeDefault" },
+            },
+        });
+        assert_eq!(pod["initContainers"][0], copier);
     }
 
     #[test]

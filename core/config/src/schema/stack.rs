@@ -70,6 +70,11 @@ pub struct Lease {
     /// singleton has one.
     #[serde(default)]
     pub singletons: Vec<String>,
+    /// The image that brings honey's program to the pods, by digest: `HOST/NAME@sha256:…`, as `cargo xtask image` makes it.
+    /// Then the machines of a cluster may have different processors. By default the program comes from a `ConfigMap`, and
+    /// needs no registry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
 }
 
 fn five_minutes() -> u64 {

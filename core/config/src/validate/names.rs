@@ -69,6 +69,19 @@ fn not_a_reference(what: &str, text: &str, error: &ReferenceError) -> Diagnostic
         .with_help(visible(&error.help(), 300))
 }
 
+/// A failover trusts the program of leases to end a worker: no tag may move to another one.
+fn not_by_digest(image: &str) -> Option<Diagnostic> {
+    match ImageReference::parse(image) {
+        Ok(reference) if reference.digest().is_some() => None,
+        Ok(_) => {
+            let summary = format!("`{}` has no digest", visible(image, 120));
+            let help = "write it as `HOST/NAME@sha256:…`, with the digest that `cargo xtask image` prints";
+            Some(Diagnostic::error(codes::MALFORMED_VALUE, summary).with_help(help))
+        }
+        Err(error) => Some(not_a_reference("an image reference", image, &error)),
+    }
+}
+
 /// `[a-z0-9-]`, as host names and marks at every vendor allow.
 fn not_a_label(name: &str, limit: usize, what: &str) -> Option<Diagnostic> {
     if is_label(name) && name.len() <= limit {
@@ -190,6 +203,10 @@ fn stack(config: &Config, findings: &mut Findings) {
         } else if let Err(error) = ImageReference::parse(image) {
             findings.value(at, not_a_reference("an image reference", image, &error));
         }
+    }
+    let of_leases = stack.lease.as_ref().and_then(|lease| lease.image.as_deref());
+    if let Some(diagnostic) = of_leases.and_then(not_by_digest) {
+        findings.value(path::of(&["stack", "lease", "image"]), diagnostic);
     }
     for (name, secret) in &stack.secrets {
         let at = path::of(&["stack", "secrets", name]);

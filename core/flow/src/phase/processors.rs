@@ -21,8 +21,8 @@ const USUAL: [&str; 2] = ["amd64", "arm64"];
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 /// Images of the stack that machines of the instance cannot run, and leases that they cannot hold. Says nothing where a
-/// processor or a platform is not known; asks the cluster only where there are leases, or an image is not built for every
-/// usual processor.
+/// processor or a platform is not known; asks the cluster only where the program of leases has to be for one of them, or
+/// an image is not built for every usual processor.
 pub(crate) async fn check(
     session: &Session,
     instance: &str,
@@ -33,8 +33,8 @@ pub(crate) async fn check(
 ) -> Vec<Diagnostic> {
     let mut built = session.images.built().await;
     built.retain(|_, image| !USUAL.iter().all(|usual| runs(&image.platforms, usual)));
-    let has_lease = objects::wanted(desired, instance).any(lease::is_held);
-    if built.is_empty() && !has_lease {
+    let needs_one = objects::wanted(desired, instance).any(lease::needs_config_map);
+    if built.is_empty() && !needs_one {
         return Vec::new();
     }
     let Some(processors) = processors(session, instance, desired, observed, sizes).await else {
@@ -45,9 +45,10 @@ pub(crate) async fn check(
     let mut found = misfit::check(&session.config, instance, wanted, &built, &processors, &applied);
     let programs = &session.ports.lease_programs;
     let refused = lease::processor(&processors, |name| programs.contains_key(name)).err();
-    found.extend(refused.filter(|_| has_lease).map(|why| {
+    found.extend(refused.filter(|_| needs_one).map(|why| {
         let text = format!("singletons of `{instance}` can have no lease: {}", visible(&why, 200));
-        let help = "without `[stack.lease]`, `honey failover` needs its machines switched off";
+        let help = "`cargo xtask image` makes an image with the program for every processor: name it as `image` under \
+                    `[stack.lease]`";
         Diagnostic::error(codes::NO_LEASE, text).with_help(help).at("stack.lease")
     }));
     found

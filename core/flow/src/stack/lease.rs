@@ -38,6 +38,15 @@ fn is_meant(lease: &Lease, entry: &RenderedObject) -> bool {
         && (lease.singletons.is_empty() || lease.singletons.iter().any(is_called))
 }
 
+/// Has the pods of singletons take the program from the image that the configuration names, if it does. Pure.
+pub(super) fn bring(objects: &mut [RenderedObject], config: &Config) {
+    let Some(lease) = config.stack.as_ref().and_then(|stack| stack.lease.as_ref()) else { return };
+    let Some(image) = &lease.image else { return };
+    for entry in objects.iter_mut().filter(|entry| is_meant(lease, entry)) {
+        lease::bring(&mut entry.object, image);
+    }
+}
+
 /// Has the pods of singletons hold a lease of `instance`, as the configuration wants it. `is_parameter` of the stack. Pure.
 ///
 /// # Errors
@@ -66,7 +75,7 @@ pub(super) fn hold(
         nothing(&format!("no singleton `{}`", visible(named, 80)), &known).at("stack.lease.singletons")
     };
     let mut wrong: Vec<Diagnostic> = lease.singletons.iter().filter(fits_none).map(finding).collect();
-    if !means.has_program {
+    if !means.has_program && lease.image.is_none() {
         let text = "this honey was built without the program that singletons with a lease run";
         let help = "`rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl`, then `cargo xtask build`";
         wrong.push(Diagnostic::error(codes::NO_LEASE, text).with_help(help).at("stack.lease"));
@@ -201,5 +210,18 @@ mod tests {
         let mut worker = [stack()[0].clone()];
         let wrong = super::hold(&mut worker, &config(true, json!({})), "north", &means, |_| false);
         assert!(wrong.unwrap_err()[0].summary.contains("without the program"));
+    }
+
+    #[test]
+    fn an_image_brings_the_program_to_those_that_get_a_lease_though_this_honey_has_none() {
+        let wanted = config(true, json!({ "image": "r.io/lease", "singletons": ["worker"] }));
+        let means = Means { commands: BTreeMap::new(), has_program: false };
+        let mut objects = stack();
+        super::bring(&mut objects, &wanted);
+        super::hold(&mut objects, &wanted, "north", &means, |_| false).unwrap();
+        let first = |entry: &RenderedObject| {
+            entry.object.pointer("/spec/template/spec/initContainers/0/image").cloned()
+        };
+        assert_eq!(objects.each_ref().map(first), [Some(json!("r.io/lease")), None]);
     }
 }
