@@ -5,6 +5,7 @@ mod programs;
 
 use crate::{
     build::{build_embedded, build_honey},
+    image,
     profile::{self, DRILL, DRILL_TESTS, Profile},
     tidy,
     workspace::{Failure, cargo, run, specifications, target_directory},
@@ -38,6 +39,10 @@ pub(crate) fn run_verb(arguments: &Arguments) -> Result<(), Failure> {
             .unwrap_or_else(|_| Err(Failure::Holds("making the tests' machines broke off".to_owned())))?;
         compiled
     })?;
+    if profile == Profile::Drill {
+        // Its test of leases runs it in a pod.
+        image::write()?;
+    }
     let specifications = specifications();
     if specifications.is_none() {
         eprintln!("{}", NO_SPECIFICATIONS.replace('\n', " "));

@@ -2,7 +2,7 @@
 //! nobody can switch it off. The worker ends by itself, a failover waits for that, and the cluster that returns starts none.
 //!
 //! Whether two workers ever ran is judged by what they wrote. The shortest lease still takes minutes of waiting, so this is
-//! left to the profile `drill`.
+//! left to the profile `drill`. It takes the image that `cargo xtask image` writes.
 //!
 //! | File | What it does |
 //! |---|---|
@@ -14,7 +14,11 @@
 #[path = "lease/names.rs"]
 mod names;
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
 
 use honey_boxes::TestBox;
 use honey_cluster_tests::{
@@ -46,6 +50,21 @@ fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
         let first = worker(shop.cluster.server(1), ".spec.containers[0].command[0]");
         assert_eq!(first.as_deref(), Ok("/.honey/lease"));
         operator.honey(&["plan", "--detailed-exitcode"]).code(0);
+    });
+    step("it takes the program from an image, and then from the ConfigMap again", || {
+        let home = shop.cluster.server(1);
+        let image = import_image(home);
+        let (plain, named) = ("[stack.lease]\n", format!("[stack.lease]\nimage = \"{image}\"\n"));
+        operator.edit(plain, &named);
+        shop.honey(&["apply", "--provider", "home", "--yes"]);
+        shop.works("home");
+        assert_eq!(worker(home, ".spec.initContainers[0].image"), Ok(image));
+        assert!(!home.must(&format!("{KUBECTL} get configmaps")).unwrap().contains("honey-lease"));
+        operator.honey(&["plan", "--detailed-exitcode"]).code(0);
+        // The other machine has no container runtime yet that could be given the image.
+        operator.edit(&named, plain);
+        shop.honey(&["apply", "--provider", "home", "--yes"]);
+        shop.works("home");
     });
     step("a cutover moves it", || {
         shop.honey(&["apply", "--provider", "away", "--yes"]);
@@ -92,7 +111,7 @@ fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
 
     shop.works("home");
     assert_eq!(ended(), last, "the worker that was cut off never worked again");
-    assert_eq!(log.never_two(), 3, "at home, away, and at home again");
+    assert_eq!(log.never_two(), 5, "three at home, one away, and at home again");
 }
 
 /// Two machines for a cluster each, `home` and `away`. Where the test fails, it tells what is on them.
@@ -169,6 +188,18 @@ impl Drop for Shop {
             }
         }
     }
+}
+
+/// Gives the image of the program to a machine's container runtime; gives back the name that it has there, by digest.
+fn import_image(machine: &TestBox) -> String {
+    const NAME: &str = "registry.example/honey-lease";
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("honey-lease.tar");
+    machine.write("/root/lease.tar", fs::read(path).expect("`cargo xtask image` writes it")).unwrap();
+    let import = format!("k3s ctr images import --snapshotter native --base-name {NAME} --digests");
+    machine.must(&format!("{import} /root/lease.tar")).unwrap();
+    let index = machine.must("tar -xOf /root/lease.tar index.json").unwrap();
+    let index: serde_json::Value = serde_json::from_str(&index).unwrap();
+    format!("{NAME}@{}", index["manifests"][0]["digest"].as_str().unwrap())
 }
 
 /// A field of the worker's pod.
