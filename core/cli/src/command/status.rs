@@ -6,13 +6,14 @@ use clap::Args;
 use honey_flow::{
     FlowError,
     action::status::{
-        InstanceStatus, SingletonStatus, Status as Observed, WorkloadStatus, status as observe,
+        InstanceStatus, SingletonStatus, Status as Observed, Unfinished, WorkloadStatus, status as observe,
     },
 };
 use honey_ports::cluster::Readiness;
 use honey_ui::{
     diagnostics,
     view::{
+        alarm::{Line, Remedy},
         apply::Show,
         status::{Instance, Machine, Name, Status, Workload},
     },
@@ -130,7 +131,7 @@ fn display(wired: &Wired, found: &Observed) -> Status {
     Status {
         project: found.project.clone(),
         serial: found.serial,
-        alarms: found.alarms.iter().cloned().map(Into::into).collect(),
+        alarms: alarms(found),
         instances: found.instances.iter().map(|(name, one)| instance(name, plugin(name), one)).collect(),
         names: names.collect(),
         certificates: found.certificate.as_ref().map(|first| first.left.clone()),
@@ -139,6 +140,13 @@ fn display(wired: &Wired, found: &Observed) -> Status {
         resume: unfinished.and_then(|unfinished| Some(unfinished.ending.as_ref()?.command.clone())),
         at_work: unfinished.is_some_and(|unfinished| unfinished.at_work),
     }
+}
+
+/// Each with the next step that works now.
+fn alarms(found: &Observed) -> Vec<Line> {
+    let is_stopped = found.unfinished.as_ref().is_some_and(Unfinished::is_stopped_cutover);
+    let remedy = if is_stopped { Remedy::EndCutover } else { Remedy::Apply };
+    found.alarms.iter().map(|alarm| Line::new(alarm.clone(), remedy)).collect()
 }
 
 /// The instance that all of these addresses belong to.

@@ -13,15 +13,49 @@ pub struct Line {
     pub text: String,
 }
 
-impl From<Alarm> for Line {
-    fn from(alarm: Alarm) -> Self {
-        let text = sentence(&alarm);
+/// What puts a singleton right.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    /// An apply of its instance.
+    Apply,
+    /// The operator, who then ends the unfinished cutover. No apply runs beside that, and it goes neither on nor back while a
+    /// singleton runs where it must not.
+    EndCutover,
+}
+
+impl Line {
+    /// An alarm with the next step that works now.
+    pub fn new(alarm: Alarm, remedy: Remedy) -> Self {
+        let text = sentence(&alarm, remedy);
         Self { alarm, text }
     }
 }
 
+impl Remedy {
+    /// How a singleton gets this many replicas on these instances.
+    fn sets(self, singleton: &str, namespace: &str, instances: &[&String], replicas: u8) -> String {
+        let (object, namespace) = (visible(singleton, 120), visible(namespace, 60));
+        let change = match singleton.split_once('/') {
+            Some(("CronJob", _)) if replicas == 0 => {
+                format!(r#"patch {object} -n {namespace} -p '{{"spec":{{"suspend":true}}}}'"#)
+            }
+            _ => format!("scale {object} -n {namespace} --replicas={replicas}"),
+        };
+        let command = |instance: &&String| match self {
+            Self::Apply => format!("`honey apply --provider {}`", name(instance)),
+            Self::EndCutover => format!("`honey kubectl --provider {} {change}`", name(instance)),
+        };
+        let then = match self {
+            Self::Apply => "",
+            Self::EndCutover => "; then end the cutover: `honey cutover --resume` or `honey cutover --abort`",
+        };
+        let commands: Vec<String> = instances.iter().map(command).collect();
+        format!("{} sets it to {replicas}{then}", commands.join(" and "))
+    }
+}
+
 /// One line without a period. Text from outside is bounded and escaped.
-pub fn sentence(alarm: &Alarm) -> String {
+fn sentence(alarm: &Alarm, remedy: Remedy) -> String {
     match alarm {
         Alarm::RunUnfinished { run, command, damaged: false } => {
             format!(
@@ -101,27 +135,27 @@ pub fn sentence(alarm: &Alarm) -> String {
             name(node)
         ),
         Alarm::SingletonTwice { singleton, namespace, instances, active } => {
-            let others = instances.iter().filter(|one| Some(*one) != active.as_ref());
-            let stop: Vec<String> =
-                others.map(|one| format!("`honey apply --provider {}`", name(one))).collect();
+            let others: Vec<&String> = instances.iter().filter(|one| Some(*one) != active.as_ref()).collect();
             format!(
-                "{} runs more than once: on {}; {}: {} sets it to 0",
+                "{} runs more than once: on {}; {}: {}",
                 singleton_name(singleton, namespace),
                 list(instances, " and on "),
                 may_run(active.as_deref()),
-                stop.join(" and ")
+                remedy.sets(singleton, namespace, &others, 0)
             )
         }
         Alarm::SingletonScaled { singleton, namespace, instance, copies } => format!(
-            "{} runs {copies} times on {1}; `honey apply --provider {1}` sets it to 1",
-            singleton_name(singleton, namespace),
-            name(instance)
-        ),
-        Alarm::SingletonElsewhere { singleton, namespace, instance, wanted, pods, active } => format!(
-            "{} runs on {1} ({wanted} wanted, {pods} pods); {2}: `honey apply --provider {1}` sets it to 0",
+            "{} runs {copies} times on {}; {}",
             singleton_name(singleton, namespace),
             name(instance),
-            may_run(active.as_deref())
+            remedy.sets(singleton, namespace, &[instance], 1)
+        ),
+        Alarm::SingletonElsewhere { singleton, namespace, instance, wanted, pods, active } => format!(
+            "{} runs on {} ({wanted} wanted, {pods} pods); {}: {}",
+            singleton_name(singleton, namespace),
+            name(instance),
+            may_run(active.as_deref()),
+            remedy.sets(singleton, namespace, &[instance], 0)
         ),
         Alarm::SingletonDown { singleton, namespace, instance, wanted, why } => {
             let because = match (wanted, why.is_empty()) {
@@ -195,4 +229,49 @@ fn may_run(active: Option<&str>) -> String {
 
 fn list(all: &[String], between: &str) -> String {
     all.iter().map(|one| name(one)).collect::<Vec<_>>().join(between)
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::Alarm;
+
+    use super::{Line, Remedy};
+
+    #[test]
+    fn beside_an_unfinished_cutover_no_singleton_is_left_to_an_apply() {
+        let (worker, namespace) = (|| "Deployment/worker".to_owned(), || "shop".to_owned());
+        let (north, south) = (|| "north".to_owned(), || "south".to_owned());
+        let twice = Alarm::SingletonTwice {
+            singleton: worker(),
+            namespace: namespace(),
+            instances: vec![north(), south()],
+            active: Some(south()),
+        };
+        let scaled = Alarm::SingletonScaled {
+            singleton: worker(),
+            namespace: namespace(),
+            instance: north(),
+            copies: 2,
+        };
+        let elsewhere = Alarm::SingletonElsewhere {
+            singleton: "CronJob/report".to_owned(),
+            namespace: namespace(),
+            instance: north(),
+            wanted: 1,
+            pods: 0,
+            active: None,
+        };
+        for (alarm, change) in [
+            (twice, "scale Deployment/worker -n shop --replicas=0"),
+            (scaled, "scale Deployment/worker -n shop --replicas=1"),
+            (elsewhere, r#"patch CronJob/report -n shop -p '{"spec":{"suspend":true}}'"#),
+        ] {
+            let usual = Line::new(alarm.clone(), Remedy::Apply).text;
+            assert!(usual.contains("`honey apply --provider north` sets it to"), "{usual}");
+            let text = Line::new(alarm, Remedy::EndCutover).text;
+            assert!(text.contains(&format!("`honey kubectl --provider north {change}`")), "{text}");
+            assert!(text.ends_with("`honey cutover --resume` or `honey cutover --abort`"), "{text}");
+            assert!(!text.contains("honey apply") && !text.contains("--provider south"), "{text}");
+        }
+    }
 }

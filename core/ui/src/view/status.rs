@@ -194,8 +194,8 @@ impl Status {
 mod tests {
     use honey_model::Alarm;
 
-    use super::{Instance, Machine, Status, Workload};
-    use crate::Theme;
+    use super::{Instance, Line, Machine, Status, Workload};
+    use crate::{Theme, view::alarm::Remedy};
 
     fn status() -> Status {
         let machine = |name: &str, ready: bool, cordoned: bool| Machine {
@@ -250,7 +250,7 @@ mod tests {
         ];
         Status {
             project: "shop".to_owned(),
-            alarms: alarms.into_iter().map(Into::into).collect(),
+            alarms: alarms.into_iter().map(|alarm| Line::new(alarm, Remedy::Apply)).collect(),
             instances: vec![instance("north", "active"), instance("south", "standby")],
             ..Status::default()
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use honey_cluster_ops::epoch::EpochRecord;
+use honey_engine::RunKind;
 use honey_model::{Active, Alarm, Check, Fault};
 use honey_ports::cluster::{NodeStatus, Readiness};
 use serde::Serialize;
@@ -58,6 +59,13 @@ pub struct Unfinished {
     pub ending: Option<Ending>,
     /// Whether somebody is at work on it right now.
     pub at_work: bool,
+}
+
+impl Unfinished {
+    /// Whether it is a cutover that waits for somebody to go on with it, or to take it back.
+    pub fn is_stopped_cutover(&self) -> bool {
+        self.ending.as_ref().is_some_and(|ending| ending.kind == RunKind::Cutover && !ending.damaged)
+    }
 }
 
 /// One instance.

@@ -411,3 +411,14 @@ fn a_certificate_that_nobody_renews_is_an_alarm() {
     assert_eq!(seen(false), [""; 0]);
     assert_eq!(seen(true), ["certificate-ends north www.shop.example"]);
 }
+
+#[test]
+fn only_a_cutover_that_can_be_gone_on_with_is_a_stopped_one() {
+    use honey_engine::RunKind::{Apply, Cutover};
+
+    for (kind, damaged, expected) in [(Cutover, false, true), (Cutover, true, false), (Apply, false, false)] {
+        let ending = Ending { kind, command: String::new(), damaged, can_be_given_up: false };
+        let run = Unfinished { run: "a-run".to_owned(), ending: Some(ending), at_work: false };
+        assert_eq!(run.is_stopped_cutover(), expected, "{run:?}");
+    }
+}
