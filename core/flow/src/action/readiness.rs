@@ -77,7 +77,7 @@ pub async fn of(session: &Session, standby: &str) -> Result<Vec<Check>, FlowErro
 async fn all(session: &Session, standby: &str) -> Result<Vec<Check>, FlowError> {
     let (plan, score) = preflight(session, standby, OutOfStep::Refuses).await?;
     let mut checks: Vec<Check> = score.findings.into_iter().map(checked).collect();
-    checks.extend(score.warnings.into_iter().map(|warning| Check::found("a cutover", warning)));
+    checks.extend(score.warnings.into_iter().map(remark));
     let state = session.state().await?;
     let unknown = unknown_nodes::ask(session, &state, &plan.from).await;
     checks.push(if !unknown.is_empty() {
@@ -127,6 +127,12 @@ fn checked(finding: Finding) -> Check {
         }
         false => Check::found(finding.check, Diagnostic::error(codes::PREFLIGHT_FAILED, finding.detail)),
     }
+}
+
+/// What a cutover would warn of, or note. Neither is a check that holds.
+fn remark(finding: Diagnostic) -> Check {
+    let check = Check::found("a cutover", finding);
+    Check { outcome: check.outcome.max(Outcome::Warning), ..check }
 }
 
 /// What kept a standby from being checked, as a check that failed.
@@ -209,12 +215,15 @@ fn switched_on_again(has_fence: bool, from: &str) -> Check {
     Check::found(subject, start_fence::missing(from))
 }
 
-/// When the move was tried last, and how long it took.
+/// When the move was tried last, and how long it took. One that failed counts until another one holds: it has tried more than
+/// is checked here.
 fn rehearsed(last: Option<HistoryEntry>, standby: &str) -> Check {
     let subject = "last rehearsal";
-    let again = Some(format!("`honey rehearse --to {standby}` tries the move without touching production"));
-    let warning = |text| Check { outcome: Outcome::Warning, help: again, ..Check::ok(subject, text) };
-    let Some(last) = last else { return warning("never".to_owned()) };
+    let Some(last) = last else {
+        let help =
+            Some(format!("`honey rehearse --to {standby}` tries the move without touching production"));
+        return Check { outcome: Outcome::Warning, help, ..Check::ok(subject, "never") };
+    };
     let hours = clock::now().saturating_sub(Duration::from_millis(last.at_ms)).as_secs() / 3600;
     let ago = match hours {
         0 => "within the last hour".to_owned(),
@@ -223,7 +232,11 @@ fn rehearsed(last: Option<HistoryEntry>, standby: &str) -> Check {
     };
     match last.result.as_str() {
         "done" => Check::ok(subject, format!("{ago}; everything was healthy after {:.1} s", last.seconds)),
-        _ => warning(format!("{ago}; it failed: {}", last.detail)),
+        _ => {
+            let text = format!("{ago}; it failed: {}", last.detail);
+            let help = format!("put that right; then `honey rehearse --to {standby}` tries the move again");
+            Check::found(subject, Diagnostic::error(codes::PREFLIGHT_FAILED, text).with_help(help))
+        }
     }
 }
 
@@ -240,4 +253,17 @@ async fn none(session: &Session) -> Result<FlowError, FlowError> {
         Some(name) => finding.with_help(format!("`honey apply --provider {name}` builds one")),
         None => finding.with_help("add another instance under [instances], and apply it"),
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::{Diagnostic, Outcome, Severity, codes};
+
+    use super::remark;
+
+    #[test]
+    fn a_note_is_no_check_that_holds() {
+        let note = Diagnostic::new(Severity::Note, codes::IMAGE_NOT_PULLED, "no node has the image yet");
+        assert_eq!(remark(note).outcome, Outcome::Warning);
+    }
 }

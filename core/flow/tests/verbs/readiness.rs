@@ -16,7 +16,7 @@ use honey_flow::{
 use honey_lowering::start_fence_sets;
 use honey_model::{Address, Check, Outcome, Secret, StandbyReadiness};
 use honey_plan::Action;
-use honey_ports::cluster::ObjectName;
+use honey_ports::{cluster::ObjectName, store::HistoryEntry};
 use serde_json::json;
 
 use crate::{
@@ -134,6 +134,26 @@ async fn it_is_told_whether_somebody_else_could_finish_a_cutover() {
     }))
     .unwrap();
     assert_eq!(line(&shop, "this computer dies").await.outcome, Outcome::Ok);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rehearsal_that_failed_holds_the_standby_down_until_another_one_holds() {
+    let shop = Shop::new(1);
+    let subject = "last rehearsal";
+    assert_eq!(line(&shop, subject).await.outcome, Outcome::Warning, "there was none");
+    let ended = |result: &str| HistoryEntry {
+        what: "rehearsal".to_owned(),
+        instance: "south".to_owned(),
+        result: result.to_owned(),
+        ..HistoryEntry::default()
+    };
+    let store = shop.world.ports().store;
+    store.remember(ended("failed")).await.unwrap();
+    let failed = line(&shop, subject).await;
+    assert_eq!(failed.outcome, Outcome::Failed, "{failed:?}");
+    assert!(failed.help.unwrap().contains("`honey rehearse --to south`"));
+    store.remember(ended("done")).await.unwrap();
+    assert_eq!(line(&shop, subject).await.outcome, Outcome::Ok);
 }
 
 /// What each message says of the standby, after the schedule ran in these clusters.

@@ -23,11 +23,13 @@ pub struct Score {
 }
 
 impl Score {
-    /// By the checks of a standby. One that only warns holds.
+    /// By the checks of a standby. One that only warns, or was not made, neither holds nor fails: it is not counted.
     pub fn of(standby: &str, checks: &[Check]) -> Self {
         let failed = checks.iter().filter(|check| check.outcome == Outcome::Failed);
         let held_down_by = failed.map(|check| check.subject.clone()).collect();
-        Self { readiness: StandbyReadiness::of(standby, checks), held_down_by }
+        let mut counted = checks.to_vec();
+        counted.retain(|check| matches!(check.outcome, Outcome::Ok | Outcome::Failed));
+        Self { readiness: StandbyReadiness::of(standby, &counted), held_down_by }
     }
 
     fn human(&self, theme: &Theme) -> String {
@@ -79,14 +81,14 @@ mod tests {
         let readiness = Readiness { page: Page::new(checks), standbys };
         let lines = [
             "1 failed, 1 warning",
-            "standby south: ready to take over (2 of 2 checks hold)",
-            "standby west: not ready (2 of 3 checks hold); these do not: target has room",
+            "standby south: ready to take over (1 of 1 checks hold)",
+            "standby west: not ready (1 of 2 checks hold); these do not: target has room",
         ];
         let shown = readiness.human(&Theme::plain());
         assert!(shown.ends_with(&lines.join("\n")), "{shown}");
         let document = serde_json::to_value(&readiness).unwrap();
         assert_eq!(document["outcome"], "failed");
-        let west = json!({ "standby": "west", "ready": false, "holds": 2, "checks": 3,
+        let west = json!({ "standby": "west", "ready": false, "holds": 1, "checks": 2,
             "reason": "no node has", "held_down_by": ["target has room"] });
         assert_eq!(document["standbys"][1], west);
     }
