@@ -21,6 +21,11 @@ use crate::run_kind::RunKind;
 pub trait ProcedureStep: Serialize + Send + Sync {
     /// What an operator reads while it is done.
     fn title(&self) -> String;
+
+    /// By its note, whether it did what its title says. Else the run goes on without that, and nobody is told that it ended.
+    fn is_achieved(&self, _note: &Value) -> bool {
+        true
+    }
 }
 
 /// What a run works with.
@@ -199,7 +204,9 @@ impl<'a> Procedure<'a> {
                 self.append(&ProcedureRecord::StepDone { step: name.clone(), note: note.clone() }).await?;
                 self.done.retain(|(done, _)| *done != name);
                 self.done.push((name, note.clone()));
-                self.tell(Event::PhaseFinished { phase, took: started.elapsed() });
+                if step.is_achieved(&note) {
+                    self.tell(Event::PhaseFinished { phase, took: started.elapsed() });
+                }
                 Ok(note)
             }
             Err(fault) => {

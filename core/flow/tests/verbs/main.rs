@@ -24,6 +24,7 @@ mod migration;
 mod notification;
 mod objects;
 mod preflight;
+mod progress;
 mod readiness;
 mod recover;
 mod rehearsal;

@@ -33,16 +33,17 @@ const READY_LIMIT: Duration = Duration::from_mins(10);
 /// How long a dead production waits for its names.
 const NAMES_LIMIT: Duration = Duration::from_mins(2);
 
-/// Performs one effect. The source is not asked where the operator said that it is off.
+/// Performs one effect. The source is not asked where the operator said that it is off. Gives back whether it came about:
+/// a move may go on without moving or reading the names.
 ///
 /// # Errors
 /// Of who is asked; HNY0875 where a singleton runs on the source that the plan does not know.
-pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effect) -> Result<(), Fault> {
+pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effect) -> Result<bool, Fault> {
     let instance = |side| if side == Side::Source { &plan.from } else { &plan.to };
     let is_off = |side| side == Side::Source && session.off().contains(&plan.from);
     // It could not be told, and hears of it when it is switched on.
     let is_silent = plan.is_source_dead(session.off());
-    match effect {
+    let performed = match effect {
         Effect::CloseGuard(side) | Effect::Stop(side) | Effect::AwaitGone(side) | Effect::CutPower(side)
             if is_off(side) =>
         {
@@ -70,7 +71,9 @@ pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effec
         Effect::Start(side) => start(session, plan, side).await,
         Effect::AwaitReady(side) => ready(session, plan, instance(side)).await,
         Effect::MoveNames(side) => match &plan.dns {
-            Some(dns) if side == Side::Target && is_silent => Box::pin(names_away(session, plan, dns)).await,
+            Some(dns) if side == Side::Target && is_silent => {
+                return Box::pin(names_away(session, plan, dns)).await;
+            }
             Some(dns) if side == Side::Target => names::swap(session, dns).await,
             Some(dns) => names_back(session, dns).await,
             None => {
@@ -78,17 +81,18 @@ pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effec
                 if side == Side::Target && is_silent {
                     start_fence::raise_alone(session, &plan.from).await;
                 }
-                Ok(())
+                return Ok(false);
             }
         },
         Effect::ReadNames(Side::Target) => match &plan.dns {
             Some(dns) if !is_silent => names::verify(session, dns).await,
             // Nothing runs anywhere: they are read once the target's singletons do.
-            _ => Ok(()),
+            _ => return Ok(false),
         },
         // Names that somebody else moved meanwhile are no reason to fail.
         Effect::ReadNames(Side::Source) => Ok(()),
-    }
+    };
+    performed.map(|()| true)
 }
 
 /// Frozen in the middle of a call, a run may have moved names after another one had ended the cutover. They lead to the
@@ -108,11 +112,11 @@ pub(super) async fn names_of_the_active(session: &Session, plan: &CutoverPlan) {
 
 /// Leads the names away from a source that is dead, and has its machines not start again. What keeps their vendor from that is
 /// told: names decide who is reached, never who runs, and until this is over nothing does. Idempotent; takes up to three
-/// minutes.
+/// minutes. Gives back whether the names moved.
 ///
 /// # Errors
 /// HNY0309 or HNY0385 where the operator stops it.
-async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Result<(), Fault> {
+async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Result<bool, Fault> {
     let (retry, began) = (Retry::default(), Instant::now());
     // First, and in a call of its own: the fence bears the marks of its instance, and a call changes what one owner has.
     let raised = || start_fence::raise(session, &plan.from);
@@ -124,19 +128,20 @@ async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Res
         record_set::make_gone(session, dns).await?;
         names::swap(session, dns).await
     };
-    match retry.run(began + NAMES_LIMIT, &session.cancel, moved).await {
-        Ok(()) => {}
+    let have_moved = match retry.run(began + NAMES_LIMIT, &session.cancel, moved).await {
+        Ok(()) => true,
         Err(fault) if fault.class == FaultClass::Canceled => return Err(fault),
         Err(fault) => {
             let message =
                 format!("the names have not moved: {fault}; `honey dns swap --to {}` does it later", plan.to);
             session.progress.tell(Event::Notice { message });
+            false
         }
-    }
+    };
     if !is_fenced {
         start_fence::raise_alone(session, &plan.from).await;
     }
-    Ok(())
+    Ok(have_moved)
 }
 
 async fn names_back(session: &Session, dns: &DnsMove) -> Result<(), Fault> {

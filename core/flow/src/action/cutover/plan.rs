@@ -162,4 +162,15 @@ impl procedure::ProcedureStep for Noted {
     fn title(&self) -> String {
         format!("cutover: {}", self.step.describe(self.source))
     }
+
+    fn is_achieved(&self, note: &Value) -> bool {
+        note.as_bool() != Some(false)
+    }
+}
+
+impl Noted {
+    /// The note of a step that has ended: none, unless the move goes on without what it was for.
+    pub(super) fn note(is_achieved: bool) -> Value {
+        if is_achieved { Value::Null } else { Value::Bool(false) }
+    }
 }

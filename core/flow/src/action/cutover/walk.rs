@@ -12,7 +12,6 @@ use honey_ports::{
     store::{HistoryEntry, Lock},
 };
 use serde::Serialize;
-use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{CutoverPlan, HandoffStep, Noted, Source, effect, leading::PATIENCE, names, role, standing};
@@ -201,25 +200,28 @@ async fn noted(
     let started = Instant::now();
     let work = async {
         let performed = perform(session, lock, plan, step).await;
-        performed.map(|()| Value::Null).map_err(|fault| explained(plan, step, fault))
+        performed.map(Noted::note).map_err(|fault| explained(plan, step, fault))
     };
     procedure.repeat(Noted { step, source: plan.source }, work).await?;
     Ok(started.elapsed())
 }
 
+/// Gives back whether all of its effects came about.
 async fn perform(
     session: &Session,
     lock: &dyn Lock,
     plan: &CutoverPlan,
     step: HandoffStep,
-) -> Result<(), Fault> {
+) -> Result<bool, Fault> {
     // Whoever stops the run behind the point of no return does not want that nothing runs anywhere: the waiting ends, not
     // the start.
     let unstopped = Box::new(Session { cancel: Cancel::default(), ..session.clone() });
+    let mut is_achieved = true;
     for effect in step.effects(plan.source) {
         lock.still_held().await?;
         let starts = matches!(effect, Effect::OpenGuard(_) | Effect::Start(_));
-        Box::pin(effect::perform(if starts { &unstopped } else { session }, plan, *effect)).await?;
+        is_achieved &=
+            Box::pin(effect::perform(if starts { &unstopped } else { session }, plan, *effect)).await?;
         if matches!(effect, Effect::MoveNames(_))
             && let Err(lost) = lock.still_held().await
         {
@@ -227,7 +229,7 @@ async fn perform(
             return Err(lost);
         }
     }
-    Ok(())
+    Ok(is_achieved)
 }
 
 /// Whether a cluster did not answer, or the machines did not through which its API is reached.
