@@ -50,6 +50,22 @@ pub struct Request {
     pub command: String,
 }
 
+impl Request {
+    /// The instance that is looked after: who asks for maintenance names it as `instance`.
+    pub fn instance(&self) -> Option<&str> {
+        self.what["instance"].as_str()
+    }
+}
+
+/// How far a run has come.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Reached {
+    /// What it is about. A journal may begin again with something else to do: the last beginning counts.
+    pub request: Request,
+    /// The last step that it began since then, as its journal names it.
+    pub step: Option<String>,
+}
+
 /// A record of the journal. Other names are those of earlier releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "record", rename_all = "kebab-case")]
@@ -88,6 +104,29 @@ pub fn command(records: &[Value]) -> Option<String> {
         Ok(ProcedureRecord::Begun { command, .. }) => command,
         _ => None,
     }
+}
+
+/// How far the run has come whose journal has these records, as far as they can be read; none where they are not those of a
+/// procedure.
+pub fn reached(run: &str, records: &[Value]) -> Option<Reached> {
+    let kind = RunKind::of(run, records);
+    let (mut request, mut last) = (None, None);
+    for record in records {
+        match ProcedureRecord::deserialize(record) {
+            Ok(ProcedureRecord::Begun { what, command, .. }) => {
+                request = Some(Request { kind, what, command: command.unwrap_or_default() });
+                last = None;
+            }
+            Ok(
+                ProcedureRecord::StepBegun { step }
+                | ProcedureRecord::StepDone { step, .. }
+                | ProcedureRecord::StepFailed { step, .. },
+            ) => last = Some(step),
+            Ok(ProcedureRecord::AbortBegun | ProcedureRecord::Sealed) | Err(_) => {}
+        }
+    }
+    let step = last.map(|step| step.as_str().map_or_else(|| step.to_string(), str::to_owned));
+    request.map(|request| Reached { request, step })
 }
 
 /// An open run.

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use honey_engine::{
     RunKind,
-    procedure::{Procedure, ProcedureStep, Request, Surroundings, command},
+    procedure::{Procedure, ProcedureStep, Request, Surroundings, command, reached},
 };
 use honey_fakes::FakeStore;
 use honey_model::{Fault, FaultClass};
@@ -142,4 +142,23 @@ async fn journals_of_earlier_releases_are_gone_on_with() {
 
     let plan = World::new(&[json!({"record": "begun", "format": 1})]).await;
     assert!(plan.resume("apply-000001-a").await.is_none(), "a plan is no procedure");
+}
+
+#[tokio::test]
+async fn how_far_a_run_has_come_counts_from_its_last_beginning() {
+    let world = World::new(&[]).await;
+    let now = || reached(RUN, &world.store.records()).unwrap();
+    let mut procedure = world.begin().await;
+    procedure.step(DrainStep::Cordon, async { Ok(Value::Null) }).await.unwrap();
+    let broken = Fault::new(FaultClass::Internal, "HNY0599", "away");
+    procedure.step(DrainStep::Evict, async { Err(broken) }).await.unwrap_err();
+    assert_eq!((now().request, now().step), (drain(), Some("evict pods".to_owned())));
+
+    procedure.begin_again(Request { what: json!({"instance": "north"}), ..drain() }).await.unwrap();
+    let again = now();
+    assert_eq!((again.request.instance(), again.step.as_deref()), (Some("north"), None));
+
+    let earlier = [json!({"record": "cutover-begun", "plan": {"to": "south"}})];
+    assert_eq!(reached("cutover-000002-ab", &earlier).unwrap().request.what["to"], "south");
+    assert_eq!(reached("apply-000001-a", &[json!({"record": "begun", "format": 1})]), None);
 }

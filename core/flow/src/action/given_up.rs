@@ -1,13 +1,14 @@
 //! A run that nobody will end: it is set aside, and the project's history says what it was and how far it had come.
 
-use honey_engine::{RunKind, Stage};
-use honey_handoff::Source;
+use honey_engine::{
+    RunKind, Stage,
+    procedure::{Reached, reached},
+};
 use honey_model::{Fault, text::visible};
 use honey_ports::store::HistoryEntry;
-use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::history;
+use super::{cutover::CutoverPlan, history};
 use crate::Session;
 
 /// Sets an unfinished run aside for good, and notes that with `why`. Under a held lock; opens its journal.
@@ -25,14 +26,14 @@ pub(super) async fn set_aside(session: &Session, run: &str, why: &str) -> Result
 
 fn entry(run: &str, records: &[Value], why: &str) -> HistoryEntry {
     let kind = RunKind::of(run, records);
-    let told = if kind == RunKind::Apply { of_plan(records) } else { of_procedure(kind, records) };
-    let told = told.unwrap_or_else(|| HistoryEntry {
+    let found = if kind == RunKind::Apply { of_plan(records) } else { of_procedure(run, records) };
+    let summary = found.unwrap_or_else(|| HistoryEntry {
         what: kind.command(),
         detail: "its journal does not tell how far it came".to_owned(),
         ..HistoryEntry::default()
     });
-    let detail = visible(&format!("{}; {why}; run {run}", told.detail), 400);
-    HistoryEntry { result: "abandoned".to_owned(), detail, ..told }
+    let detail = visible(&format!("{}; {why}; run {run}", summary.detail), 400);
+    HistoryEntry { result: "abandoned".to_owned(), detail, ..summary }
 }
 
 fn of_plan(records: &[Value]) -> Option<HistoryEntry> {
@@ -47,21 +48,13 @@ fn of_plan(records: &[Value]) -> Option<HistoryEntry> {
     })
 }
 
-/// A journal may begin again with something else to do: the last beginning counts. Earlier releases called `what` `plan`.
-fn of_procedure(kind: RunKind, records: &[Value]) -> Option<HistoryEntry> {
-    let (begun, asked) = records
-        .iter()
-        .enumerate()
-        .rev()
-        .find_map(|(at, record)| Some((at, record.get("what").or_else(|| record.get("plan"))?)))?;
-    let text = |key: &str| asked[key].as_str().unwrap_or_default();
-    let (what, instance) = if kind == RunKind::Cutover {
-        let source = Source::deserialize(&asked["source"]).unwrap_or_default();
-        (history::of_move(source).to_owned(), format!("{} → {}", text("from"), text("to")))
+fn of_procedure(run: &str, records: &[Value]) -> Option<HistoryEntry> {
+    let Reached { request, step } = reached(run, records)?;
+    let (what, instance) = if request.kind == RunKind::Cutover {
+        let plan: CutoverPlan = serde_json::from_value(request.what).ok()?;
+        (history::of_move(plan.source).to_owned(), format!("{} → {}", plan.from, plan.to))
     } else {
-        (kind.command(), text("instance").to_owned())
+        (request.kind.command(), request.instance().unwrap_or_default().to_owned())
     };
-    let last = records.iter().skip(begun).rev().find_map(|record| record.get("step"));
-    let last = last.map(|step| step.as_str().map_or_else(|| step.to_string(), str::to_owned));
-    Some(HistoryEntry { what, instance, detail: history::came_to(last), ..HistoryEntry::default() })
+    Some(HistoryEntry { what, instance, detail: history::came_to(step), ..HistoryEntry::default() })
 }

@@ -208,7 +208,7 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
 /// Sets an unfinished cutover aside, for one that takes its place, and whatever looked after `from` or deployed there: of a dead
 /// cluster nobody can end that. Gives back who said that `from` is off, if the cutover had that.
 async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Option<Vouched>, FlowError> {
-    let looks_after = |request: Request| request.kind.is_maintenance() && request.what["instance"] == from;
+    let looks_after = |request: Request| request.kind.is_maintenance() && request.instance() == Some(from);
     let why = format!("`{from}` is given up");
     procedure::set_aside(session, lock, &why, looks_after).await?;
     let store = session.ports.store.as_ref();
