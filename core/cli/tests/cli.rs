@@ -278,14 +278,14 @@ fn a_missing_configuration_says_what_to_do() {
 const VALUES: &str = "version = 1\n[project]\nname = \"shop\"\n[values.a]\ninput = 1\n";
 
 #[test]
-fn a_value_that_changes_is_planned() {
-    let place = Place::with(VALUES);
+fn a_value_that_changes_is_planned_and_so_is_what_refers_to_it() {
+    let place = Place::with(&format!("{VALUES}[values.b]\ninput = \"${{values.a}}\"\n"));
     let plan = |more: &[&str]| place.seen(&[&["plan", "--detailed-exitcode"], more].concat());
     let other = ["--set", "values.a.input=2"];
     assert!(place.run(&["apply", "--yes"]).status.success());
     assert!(plan(&[]).starts_with("exit 0\n"), "{}", plan(&[]));
     let changed = plan(&other);
-    assert!(changed.starts_with("exit 3\n") && changed.contains("values/a"), "{changed}");
+    assert!(changed.starts_with("exit 3\n") && changed.contains("values/b"), "{changed}");
     assert!(place.run(&[&["apply", "--yes"], &other[..]].concat()).status.success());
     assert!(plan(&other).starts_with("exit 0\n"), "{}", plan(&other));
     assert!(plan(&[]).starts_with("exit 3\n"), "{}", plan(&[]));

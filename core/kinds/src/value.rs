@@ -17,6 +17,7 @@ impl Kind for PlainValue {
             kind: VALUE.to_owned(),
             version: 1,
             description: "A named value; its input is its output".to_owned(),
+            outputs: json!({ "properties": { "value": { "follows": "input" } } }),
             ..KindSchema::default()
         }
     }

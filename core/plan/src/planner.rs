@@ -233,12 +233,14 @@ fn answer<'a>(
     }
 }
 
-/// Whether an output of the same name as a changed field is referred to: it
-/// follows the change, so what was found is not what will be. A machine that was off for a change is
-/// reached as before.
+/// Whether an output is referred to that follows a changed field, so that what was found is not what will be. It follows the
+/// field that its schema names as `follows`, else the one of its own name. A machine that was off for a change is reached as
+/// before.
 fn touches(schema: Option<&KindSchema>, changes: &[FieldChange], pointer: &str) -> bool {
     let stays = |change: &FieldChange| schema.is_some_and(|schema| change.is_while_off(schema));
-    let field = pointer.split('/').nth(1).unwrap_or_default();
+    let output = pointer.split('/').nth(1).unwrap_or_default();
+    let named = schema.and_then(|schema| schema.outputs["properties"][output]["follows"].as_str());
+    let field = named.unwrap_or(output);
     changes.iter().any(|change| if pointer.is_empty() { !stays(change) } else { change.field() == field })
 }
 

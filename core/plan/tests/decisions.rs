@@ -168,6 +168,21 @@ fn a_replacement_reaches_what_refers_to_it() {
 }
 
 #[test]
+fn a_change_reaches_what_refers_to_an_output_that_follows_its_field() {
+    let user = || resource("w/b", json!({"uses": value::reference(&address("w/a"), "/result")}));
+    // Here each field is an output, too.
+    let all = |input: u32, other: u32| {
+        vec![resource("w/a", json!({"input": input, "other": other, "result": 1})), user()]
+    };
+    let (world, state) = made(all(1, 1));
+    assert_eq!(actions(&plan(&desired(all(1, 2)), &world, &state).unwrap()), ["update w/a"]);
+    let changed = plan(&desired(all(2, 1)), &world, &state).unwrap();
+    assert_eq!(actions(&changed), ["update w/a", "update w/b"]);
+    assert_eq!(changed.operations[1].changes[0].known_after, Some(address("w/a")));
+    assert_eq!(changed.operations[1].after, [address("w/a")]);
+}
+
+#[test]
 fn what_changes_while_a_machine_is_off_stays_the_same_machine_unless_the_vendor_would_refuse() {
     let with = |memory: u32| resource("w/a", json!({"memory": memory}));
     let (mut world, state) = made(vec![with(4)]);

@@ -29,7 +29,11 @@ pub(crate) fn schema() -> KindSchema {
             "service": { "names-existing": true },
             "seat": { "exclusive": true },
         },
-        "outputs": { "properties": { "stands_on": { "compared": true }, "held_by": { "holder": true } } },
+        "outputs": { "properties": {
+            "stands_on": { "compared": true },
+            "held_by": { "holder": true },
+            "result": { "follows": "input" },
+        } },
     }))
     .unwrap()
 }
