@@ -99,15 +99,14 @@ fn finding(tag: &str, old: &str, needed_by: &[String]) -> Option<Diagnostic> {
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+    use std::collections::BTreeMap;
 
     use honey_fakes::World;
     use honey_model::{Address, Diagnostic, Found, Ownership, Record, Severity, State};
-    use honey_ports::{Progress, call::Cancel};
     use serde_json::json;
 
     use super::check;
-    use crate::Session;
+    use crate::image::testing::session;
 
     const TAG: &str = "registry.example/api:latest";
 
@@ -138,12 +137,7 @@ mod tests {
         if keeps {
             plugin.add_image(TAG, &[]);
         }
-        let registry = json!({ "host": "registry.example", "plugin": "images" });
-        let config =
-            json!({ "version": 1, "project": { "name": "shop" }, "registries": { "own": registry } });
-        let config = Arc::new(serde_json::from_value(config).unwrap());
-        let (ports, base) = (world.ports(), PathBuf::from("/"));
-        let session = Session::new(config, base, "0.1.0", ports, Progress::silent(), Cancel::default());
+        let session = session(&world);
         session.images.take_over(&BTreeMap::from([(tag.to_owned(), image(digit))])).await;
         check(&session, state).await
     }

@@ -150,27 +150,19 @@ fn malformed(why: &str) -> Fault {
 
 #[cfg(test)]
 mod tests {
-    use std::{path::PathBuf, sync::Arc, time::Duration};
+    use std::time::Duration;
 
     use honey_fakes::{ANY, World};
-    use honey_ports::{Progress, call::Cancel};
-    use serde_json::json;
 
     use super::{Manifest, commands, for_processor, read};
-    use crate::Session;
+    use crate::image::testing::session;
 
     /// `honey validate`, where the configuration names the digest: no other manifest has it.
     #[tokio::test]
     async fn a_check_that_asks_nobody_takes_an_image_by_its_digest() {
         let mut world = World::default();
         world.capabilities("images");
-        let registry = json!({ "host": "registry.example", "plugin": "images" });
-        let config =
-            json!({ "version": 1, "project": { "name": "shop" }, "registries": { "own": registry } });
-        let config = Arc::new(serde_json::from_value(config).unwrap());
-        let (ports, base) = (world.ports(), PathBuf::from("/"));
-        let session =
-            Session::new(config, base, "0.1.0", ports, Progress::silent(), Cancel::default()).offline();
+        let session = session(&world).offline();
         let [known, unknown] = ["registry.example", "elsewhere.example"]
             .map(|host| format!("{host}/worker@sha256:{}", "a".repeat(64)));
         let found = commands(&session, [known.clone(), unknown.clone()]).await;
@@ -184,12 +176,7 @@ mod tests {
         let mut world = World::default();
         world.capabilities("images");
         world.script.before("plugin images", "artifact", ANY).always().delay(Duration::from_secs(5));
-        let registry = json!({ "host": "registry.example", "plugin": "images" });
-        let config =
-            json!({ "version": 1, "project": { "name": "shop" }, "registries": { "own": registry } });
-        let config = Arc::new(serde_json::from_value(config).unwrap());
-        let (ports, base) = (world.ports(), PathBuf::from("/"));
-        let session = Session::new(config, base, "0.1.0", ports, Progress::silent(), Cancel::default());
+        let session = session(&world);
         let images = ["worker", "mailer", "worker"].map(|name| format!("registry.example/{name}:1"));
         let started = tokio::time::Instant::now();
         assert_eq!(commands(&session, images).await.len(), 2);

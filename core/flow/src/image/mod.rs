@@ -17,3 +17,5 @@ pub(crate) mod pull;
 pub(crate) mod resolve;
 pub(crate) mod same;
 pub(crate) mod stand_in;
+#[cfg(test)]
+mod testing;

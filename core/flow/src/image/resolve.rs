@@ -156,25 +156,13 @@ async fn ask(session: &Session, reference: &ImageReference) -> Result<Resolved, 
 
 #[cfg(test)]
 mod tests {
-    use std::{path::PathBuf, sync::Arc, time::Duration};
+    use std::time::Duration;
 
     use honey_fakes::{ANY, World};
     use honey_model::{Fault, FaultClass};
-    use honey_ports::{Progress, call::Cancel};
-    use serde_json::json;
 
     use super::{exact, gone};
-    use crate::{Session, image::known::Resolved};
-
-    /// With a registry that the plugin `images` asks.
-    fn session(world: &World) -> Session {
-        let registry = json!({ "host": "registry.example", "plugin": "images" });
-        let config =
-            json!({ "version": 1, "project": { "name": "shop" }, "registries": { "own": registry } });
-        let config = Arc::new(serde_json::from_value(config).unwrap());
-        let (ports, base) = (world.ports(), PathBuf::from("/"));
-        Session::new(config, base, "0.1.0", ports, Progress::silent(), Cancel::default())
-    }
+    use crate::image::{known::Resolved, testing::session};
 
     #[tokio::test]
     async fn an_image_by_digest_tells_its_processors_and_needs_no_registry_that_answers() {
