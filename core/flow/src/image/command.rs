@@ -73,9 +73,9 @@ pub(crate) async fn commands(
         .buffer_unordered(session.config.limits.per_plugin.max(1))
         .collect()
         .await;
-    let told =
+    let answered =
         found.iter().filter_map(|(image, command)| Some((image.clone(), command.as_ref().ok()?.clone())));
-    known.extend(told);
+    known.extend(answered);
     found.extend(old.into_iter().filter_map(|image| {
         let command = known.get(&image)?.clone();
         Some((image, Ok(command)))

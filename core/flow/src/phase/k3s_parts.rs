@@ -30,8 +30,11 @@ mod tests {
     #[test]
     fn a_part_that_k3s_does_not_have_is_named_with_those_that_it_has() {
         assert_eq!(unknown(&PARTS.map(str::to_owned)), None);
-        let told = unknown(&["traefik", "local-path"].map(str::to_owned)).unwrap();
-        assert!(told.summary.contains("`local-path`") && !told.summary.contains("traefik"), "{told:?}");
-        assert!(told.help.is_some_and(|help| help.contains("local-storage")));
+        let warning = unknown(&["traefik", "local-path"].map(str::to_owned)).unwrap();
+        assert!(
+            warning.summary.contains("`local-path`") && !warning.summary.contains("traefik"),
+            "{warning:?}"
+        );
+        assert!(warning.help.is_some_and(|help| help.contains("local-storage")));
     }
 }

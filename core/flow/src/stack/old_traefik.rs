@@ -109,9 +109,9 @@ mod tests {
         let definition = json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
             "spec": { "group": "traefik.containo.us" } });
         assert!(undefined(&[&definition, &old]).is_empty());
-        let told = finding(&[&old]);
-        assert!(told.summary.contains("IngressRoute/web"), "{told:?}");
-        assert!(told.help.is_some_and(|help| help.contains("traefik.io/v1alpha1")));
+        let warning = finding(&[&old]);
+        assert!(warning.summary.contains("IngressRoute/web"), "{warning:?}");
+        assert!(warning.help.is_some_and(|help| help.contains("traefik.io/v1alpha1")));
     }
 
     #[test]

@@ -37,9 +37,9 @@ pub(super) fn not_taken(
     let Some(parameter) = catalogue.declaration().parameters.get(PARAMETER) else { return images.clone() };
     let is_used = |image: &str| objects.iter().any(|entry| entry.object.to_string().contains(image));
     let is_taken = |name: &String| {
-        let told = given.get(PARAMETER).and_then(|all| all[name.as_str()].as_str());
+        let named = given.get(PARAMETER).and_then(|all| all[name.as_str()].as_str());
         parameter.keys.contains(name)
-            || told.is_some_and(is_used)
+            || named.is_some_and(is_used)
             || catalogue.texts().any(|(_, text)| asks_for(text, name))
     };
     let left = images.iter().filter(|(name, _)| !is_taken(name));

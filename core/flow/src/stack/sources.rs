@@ -245,7 +245,7 @@ mod tests {
             Address::of(&["north", "kube", "shop", "ConfigMap", lease::NAME]),
             Record::of_found("lease-program", "honey", &found, Vec::new()),
         );
-        let told = lost(&config, config.stack.as_ref().unwrap(), &[object(worker)], &state, "north");
-        assert!(told.is_empty(), "{told:?}");
+        let findings = lost(&config, config.stack.as_ref().unwrap(), &[object(worker)], &state, "north");
+        assert!(findings.is_empty(), "{findings:?}");
     }
 }

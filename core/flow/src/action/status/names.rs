@@ -101,9 +101,10 @@ pub(in crate::action) async fn observe(session: &Session, state: &State) -> Name
 /// The lines that say where a name leads, or that it leads nowhere. Beside an alias there can be no other record.
 fn telling(mut lines: Vec<RecordLine>) -> Vec<RecordLine> {
     lines.retain(|line| line.recorded || !line.values.is_empty());
-    let (aliases, mut told): (Vec<_>, Vec<_>) = lines.into_iter().partition(|line| line.record_type == ALIAS);
-    told.retain(|line| !aliases.iter().any(|alias| alias.name == line.name));
-    let known = told.clone();
+    let (aliases, mut records): (Vec<_>, Vec<_>) =
+        lines.into_iter().partition(|line| line.record_type == ALIAS);
+    records.retain(|line| !aliases.iter().any(|alias| alias.name == line.name));
+    let known = records.clone();
     let leads_to = |host: &String| {
         let of_host = known.iter().filter(|line| line.name == *host);
         let addresses: Vec<String> = of_host.flat_map(|line| line.values.clone()).collect();
@@ -111,10 +112,10 @@ fn telling(mut lines: Vec<RecordLine>) -> Vec<RecordLine> {
     };
     for mut alias in aliases {
         alias.values = alias.values.iter().flat_map(leads_to).collect();
-        told.push(alias);
+        records.push(alias);
     }
-    told.sort_by(|one, other| (&one.name, &one.record_type).cmp(&(&other.name, &other.record_type)));
-    told
+    records.sort_by(|one, other| (&one.name, &one.record_type).cmp(&(&other.name, &other.record_type)));
+    records
 }
 
 /// Name and type of every recorded address record, with its values.
@@ -142,18 +143,24 @@ mod tests {
             values: values.iter().map(ToString::to_string).collect(),
             recorded: record_type == "A",
         };
-        let told = |alias: &[&str]| -> Vec<String> {
+        let described = |alias: &[&str]| -> Vec<String> {
             let lines = vec![
                 line("api", "A", &[]),
                 line("api", "AAAA", &[]),
                 line("api", "CNAME", alias),
                 line("www", "A", &["192.0.2.1"]),
             ];
-            let told = telling(lines).into_iter();
-            told.map(|line| format!("{} {} {}", line.name, line.record_type, line.values.join(" "))).collect()
+            let records = telling(lines).into_iter();
+            records
+                .map(|line| format!("{} {} {}", line.name, line.record_type, line.values.join(" ")))
+                .collect()
         };
-        assert_eq!(told(&[]), ["api A ", "www A 192.0.2.1"], "it is gone");
-        assert_eq!(told(&["status.example"]), ["api CNAME status.example", "www A 192.0.2.1"]);
-        assert_eq!(told(&["www"]), ["api CNAME 192.0.2.1", "www A 192.0.2.1"], "visitors come to the same");
+        assert_eq!(described(&[]), ["api A ", "www A 192.0.2.1"], "it is gone");
+        assert_eq!(described(&["status.example"]), ["api CNAME status.example", "www A 192.0.2.1"]);
+        assert_eq!(
+            described(&["www"]),
+            ["api CNAME 192.0.2.1", "www A 192.0.2.1"],
+            "visitors come to the same"
+        );
     }
 }
