@@ -21,6 +21,11 @@ use crate::run_kind::RunKind;
 pub trait ProcedureStep: Serialize + Send + Sync {
     /// What an operator reads while it is done.
     fn title(&self) -> String;
+
+    /// By its note, whether it did what its title says. Else the run goes on without that, and nobody is told that it ended.
+    fn is_achieved(&self, _note: &Value) -> bool {
+        true
+    }
 }
 
 /// What a run works with.
@@ -43,6 +48,22 @@ pub struct Request {
     pub what: Value,
     /// The command that goes on with it.
     pub command: String,
+}
+
+impl Request {
+    /// The instance that is looked after: who asks for maintenance names it as `instance`.
+    pub fn instance(&self) -> Option<&str> {
+        self.what["instance"].as_str()
+    }
+}
+
+/// How far a run has come.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Reached {
+    /// What it is about. A journal may begin again with something else to do: the last beginning counts.
+    pub request: Request,
+    /// The last step that it began since then, as its journal names it.
+    pub step: Option<String>,
 }
 
 /// A record of the journal. Other names are those of earlier releases.
@@ -83,6 +104,29 @@ pub fn command(records: &[Value]) -> Option<String> {
         Ok(ProcedureRecord::Begun { command, .. }) => command,
         _ => None,
     }
+}
+
+/// How far the run has come whose journal has these records, as far as they can be read; none where they are not those of a
+/// procedure.
+pub fn reached(run: &str, records: &[Value]) -> Option<Reached> {
+    let kind = RunKind::of(run, records);
+    let (mut request, mut last) = (None, None);
+    for record in records {
+        match ProcedureRecord::deserialize(record) {
+            Ok(ProcedureRecord::Begun { what, command, .. }) => {
+                request = Some(Request { kind, what, command: command.unwrap_or_default() });
+                last = None;
+            }
+            Ok(
+                ProcedureRecord::StepBegun { step }
+                | ProcedureRecord::StepDone { step, .. }
+                | ProcedureRecord::StepFailed { step, .. },
+            ) => last = Some(step),
+            Ok(ProcedureRecord::AbortBegun | ProcedureRecord::Sealed) | Err(_) => {}
+        }
+    }
+    let step = last.map(|step| step.as_str().map_or_else(|| step.to_string(), str::to_owned));
+    request.map(|request| Reached { request, step })
 }
 
 /// An open run.
@@ -199,7 +243,9 @@ impl<'a> Procedure<'a> {
                 self.append(&ProcedureRecord::StepDone { step: name.clone(), note: note.clone() }).await?;
                 self.done.retain(|(done, _)| *done != name);
                 self.done.push((name, note.clone()));
-                self.tell(Event::PhaseFinished { phase, took: started.elapsed() });
+                if step.is_achieved(&note) {
+                    self.tell(Event::PhaseFinished { phase, took: started.elapsed() });
+                }
                 Ok(note)
             }
             Err(fault) => {
