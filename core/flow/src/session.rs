@@ -75,6 +75,8 @@ pub struct Session {
     pub(crate) believed: Arc<tokio::sync::Mutex<BTreeSet<Address>>>,
     /// Whether it is a check that asks no registry what images run.
     pub(crate) is_offline: bool,
+    /// What stands for the state, where it was read once for many questions.
+    pub(crate) read: Option<Arc<State>>,
 }
 
 impl Session {
@@ -107,6 +109,7 @@ impl Session {
             fenced: Arc::default(),
             believed: Arc::default(),
             is_offline: false,
+            read: None,
         }
     }
 
@@ -236,6 +239,9 @@ impl Session {
     /// # Errors
     /// Where the state cannot be read.
     pub async fn state(&self) -> Result<State, Fault> {
+        if let Some(state) = &self.read {
+            return Ok(State::clone(state));
+        }
         let empty = || State::empty(Digest::of_bytes(self.config.project.name.as_bytes()).short());
         let mut state = self.ports.store.load().await?.unwrap_or_else(empty);
         for record in state.resources.values_mut().filter(|record| record.driver == DRIVER) {
@@ -244,6 +250,12 @@ impl Session {
             }
         }
         Ok(state)
+    }
+
+    /// The same for which [`Self::state`] is this one, and asks nobody: checks that belong together judge one state, and its
+    /// store may be far away. Not for what waits for the state to change; a second save from it is refused.
+    pub(crate) fn as_of(&self, state: &State) -> Self {
+        Self { read: Some(Arc::new(state.clone())), ..self.clone() }
     }
 
     /// Who counts as active while `instance` is planned: where nobody ever was,

@@ -34,7 +34,7 @@ pub struct HistoryEntry {
     pub what: String,
     /// The instance, or from which to which.
     pub instance: String,
-    /// `done`, `failed`, `stopped` or `returned`.
+    /// `done`, `partly done`, `failed`, `stopped`, `returned`, `aborted` or `abandoned`.
     pub result: String,
     /// What of it is worth a line.
     pub detail: String,

@@ -10,6 +10,7 @@ use honey_model::{Active, Address, Fault, FaultClass, codes};
 use honey_ports::{
     CallContext, Event,
     cluster::{Cluster, ObjectName},
+    store::Lock,
 };
 use honey_rules::singleton::runs;
 use tokio::time::Instant;
@@ -33,12 +34,32 @@ const READY_LIMIT: Duration = Duration::from_mins(10);
 /// How long a dead production waits for its names.
 const NAMES_LIMIT: Duration = Duration::from_mins(2);
 
-/// Performs one effect. The source is not asked where the operator said that it is off. Gives back whether it came about:
-/// a move may go on without moving or reading the names.
+/// Performs one effect, where the lock is still held. The source is not asked where the operator said that it is off. Gives
+/// back whether it came about: a move may go on without moving or reading the names.
 ///
 /// # Errors
-/// Of who is asked; HNY0875 where a singleton runs on the source that the plan does not know.
-pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effect) -> Result<bool, Fault> {
+/// HNY0705 where the lock is lost: nothing is changed then. Of who is asked; HNY0875 where a singleton runs on the source that
+/// the plan does not know.
+pub(super) async fn perform(
+    session: &Session,
+    lock: &dyn Lock,
+    plan: &CutoverPlan,
+    effect: Effect,
+) -> Result<bool, Fault> {
+    // The store may be far away: whatever changes nothing is asked beside the lock.
+    if matches!(effect, Effect::ReadNames(_) | Effect::AwaitReady(_)) {
+        let read = Box::pin(act(session, session, plan, effect));
+        return Ok(futures::try_join!(lock.still_held(), read)?.1);
+    }
+    // Who still holds the lock had the state to themselves, whichever of the two is answered first.
+    let (held, state) = futures::join!(lock.still_held(), session.state());
+    held?;
+    let read = Box::new(session.as_of(&state?));
+    Box::pin(act(session, &read, plan, effect)).await
+}
+
+/// `read` has the state as it was when the lock was checked; what comes after a change of the state asks `session`.
+async fn act(session: &Session, read: &Session, plan: &CutoverPlan, effect: Effect) -> Result<bool, Fault> {
     let instance = |side| if side == Side::Source { &plan.from } else { &plan.to };
     let is_off = |side| side == Side::Source && session.off().contains(&plan.from);
     // It could not be told, and hears of it when it is switched on.
@@ -53,8 +74,10 @@ pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effec
             if change == Change::Reactivate && session.off().contains(&plan.to) {
                 // Switched on, it may believe to be the active one.
                 start_fence::raise_alone(session, &plan.to).await;
+                role::change(session, plan, change).await?;
+            } else {
+                role::change(read, plan, change).await?;
             }
-            role::change(session, plan, change).await?;
             if change == Change::TurnBack {
                 // Its machines may have to start for the rest of the way back.
                 start_fence::try_to_lower(session, &plan.from).await;
@@ -62,13 +85,13 @@ pub(super) async fn perform(session: &Session, plan: &CutoverPlan, effect: Effec
             Ok(())
         }
         Effect::CloseGuard(side) => close(session, plan, instance(side)).await,
-        Effect::Stop(side) => stop(session, plan, instance(side)).await,
+        Effect::Stop(side) => stop(read, plan, instance(side)).await,
         Effect::Mark(side) => mark(session, plan, instance(side)).await,
-        Effect::AwaitGone(side) => gone(session, plan, instance(side)).await,
+        Effect::AwaitGone(side) => gone(read, plan, instance(side)).await,
         Effect::AwaitEnded(side) => ended(session, plan, instance(side)).await,
         Effect::CutPower(side) => fence::cut_power(session, instance(side)).await,
-        Effect::OpenGuard(side) => open(session, instance(side)).await,
-        Effect::Start(side) => start(session, plan, side).await,
+        Effect::OpenGuard(side) => open(read, instance(side)).await,
+        Effect::Start(side) => start(read, plan, side).await,
         Effect::AwaitReady(side) => ready(session, plan, instance(side)).await,
         Effect::MoveNames(side) => match &plan.dns {
             Some(dns) if side == Side::Target && is_silent => {

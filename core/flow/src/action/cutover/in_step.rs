@@ -54,6 +54,7 @@ pub async fn preflight(
     to: &str,
     out_of_step: OutOfStep,
 ) -> Result<(CutoverPlan, Scorecard), FlowError> {
+    let session = &Box::new(session.as_of(&session.state().await?));
     // A registry that is down, say, must not keep anybody from leaving a place that is worse.
     let way_out = "; `honey cutover` with `--out-of-step` moves all the same";
     let found = async { Ok(Box::pin(compare(session, to, way_out)).await) };

@@ -39,7 +39,8 @@ const ABORTED: &str = "taken back with `honey cutover --abort`";
 pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Result<CutoverOutcome, FlowError> {
     let lock = session.ports.store.lock("cutover").await?;
     let result = async {
-        let state = session.state().await?;
+        let store = session.ports.store.as_ref();
+        let (state, mut open) = futures::try_join!(session.state(), store.unsealed())?;
         let mut plan = plan.clone();
         let position = role::position(&state, &plan);
         let may_begin = match plan.source {
@@ -60,8 +61,11 @@ pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Resul
         if plan.source == Source::Silent {
             alive::refuse_returned(session, &plan.from, &plan.to).await?;
             plan.vouched = set_aside(session, lock.as_ref(), &plan.from).await?;
+            open = store.unsealed().await?;
         }
-        unfinished::refuse(session.ports.store.as_ref()).await?;
+        if let Some(run) = open {
+            return Err(unfinished::refused(store, &run).await);
+        }
         if plan.source == Source::Answers {
             queue::finished(session, &plan.from).await?;
         }

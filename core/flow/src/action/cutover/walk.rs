@@ -218,10 +218,9 @@ async fn perform(
     let unstopped = Box::new(Session { cancel: Cancel::default(), ..session.clone() });
     let mut is_achieved = true;
     for effect in step.effects(plan.source) {
-        lock.still_held().await?;
         let starts = matches!(effect, Effect::OpenGuard(_) | Effect::Start(_));
         is_achieved &=
-            Box::pin(effect::perform(if starts { &unstopped } else { session }, plan, *effect)).await?;
+            Box::pin(effect::perform(if starts { &unstopped } else { session }, lock, plan, *effect)).await?;
         if matches!(effect, Effect::MoveNames(_))
             && let Err(lost) = lock.still_held().await
         {

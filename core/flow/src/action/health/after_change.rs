@@ -69,6 +69,7 @@ pub(in crate::action) async fn healthy_for(
     window: Duration,
 ) -> Result<(), FlowError> {
     let state = session.state().await?;
+    let session = &Box::new(session.as_of(&state));
     let leads = state.active.may_run_singletons(instance);
     // Nobody waits for a cluster that has nothing to run.
     let is_used = objects::recorded(&state, instance).next().is_some();
