@@ -78,6 +78,7 @@ impl Lab {
             let served = serve(name, vendor, around.clone(), faults.clone()).await;
             vendors.insert(name, served.map_err(LabError::io(name))?);
         }
+        boxes.resolve_by(&all);
         let control = control::serve(world.clone(), faults.clone()).await.map_err(LabError::io("control"))?;
         let edge = edge::serve(world.clone(), all).await.map_err(LabError::io("edge"))?;
         let credentials = Credentials { secrets, private_key, public_key };

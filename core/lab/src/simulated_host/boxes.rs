@@ -14,17 +14,19 @@ use super::{
     clusters::LabClusters,
     faults::BoxFault,
     host::{SimulatedHost, lock},
-    k3s,
+    start_fence::{self, Resolvers},
 };
-use crate::world::{Machine, MachineHost, World};
+use crate::{
+    vendor::Vendor,
+    world::{Machine, MachineHost, World},
+};
 
-/// Switches a host on: it listens, and an installed k3s starts.
-async fn come_up(host: &Arc<SimulatedHost>, world: &Arc<World>) -> std::io::Result<()> {
+/// Switches a host on: it listens, and an installed k3s starts unless it is fenced.
+async fn come_up(host: &Arc<SimulatedHost>, world: &Arc<World>, resolvers: Resolvers) -> std::io::Result<()> {
     host.booted();
     host.listen(world).await?;
     if host.disk().k3s.is_some() {
-        // A k3s that does not come back says so in the next facts.
-        let _ = k3s::start(world, host).await;
+        start_fence::boot(world, host, resolvers).await;
     }
     Ok(())
 }
@@ -34,6 +36,7 @@ pub struct Boxes {
     by_id: Mutex<BTreeMap<String, Arc<SimulatedHost>>>,
     clusters: Arc<LabClusters>,
     world: Mutex<Weak<World>>,
+    resolvers: Mutex<Resolvers>,
 }
 
 /// A listener's task keeps its box alive: without this the boxes of a stopped
@@ -41,6 +44,7 @@ pub struct Boxes {
 impl Drop for Boxes {
     fn drop(&mut self) {
         for host in lock(&self.by_id).values() {
+            host.stop_waiting();
             host.stop_listening();
             host.cut();
         }
@@ -58,7 +62,12 @@ impl std::fmt::Debug for Boxes {
 
 impl Boxes {
     pub(super) fn new(clusters: Arc<LabClusters>) -> Self {
-        Self { by_id: Mutex::default(), clusters, world: Mutex::default() }
+        Self { by_id: Mutex::default(), clusters, world: Mutex::default(), resolvers: Mutex::default() }
+    }
+
+    /// These vendors tell the boxes where names lead.
+    pub(crate) fn resolve_by(&self, vendors: &[Arc<dyn Vendor>]) {
+        *lock(&self.resolvers) = vendors.iter().map(Arc::downgrade).collect();
     }
 
     fn find(&self, machine: &str) -> Option<Arc<SimulatedHost>> {
@@ -130,6 +139,11 @@ impl Boxes {
         Some((disk.rules.active, disk.rules.allowed.iter().cloned().collect()))
     }
 
+    /// Whether the k3s of a box waits for its start fence to be lowered.
+    pub fn is_held_back(&self, machine: &str) -> bool {
+        self.find(machine).is_some_and(|host| host.waits())
+    }
+
     /// Command lines that a box was asked to run: never a secret in them.
     pub fn commands(&self, machine: &str) -> Vec<String> {
         self.find(machine).map(|host| host.commands()).unwrap_or_default()
@@ -153,6 +167,7 @@ impl MachineHost for Boxes {
     async fn machine_destroyed(&self, _world: &Arc<World>, machine: &Machine) {
         let gone = lock(&self.by_id).remove(&machine.id);
         if let Some(host) = gone {
+            host.stop_waiting();
             host.stop_listening();
             host.cut();
         }
@@ -167,7 +182,8 @@ impl MachineHost for Boxes {
         let Some(host) = self.find(&machine.id) else { return Ok(()) };
         host.machine().power = on;
         if on {
-            come_up(&host, world).await
+            let resolvers = lock(&self.resolvers).clone();
+            come_up(&host, world, resolvers).await
         } else {
             host.go_down(world).await;
             Ok(())

@@ -58,6 +58,7 @@ pub(super) fn list(host: &SimulatedHost) -> Ended {
 
 /// Stops k3s with everything it started.
 pub(super) async fn stop(world: &Arc<World>, host: &SimulatedHost) -> Ended {
+    host.stop_waiting();
     let (id, running) = {
         let id = host.machine().id.clone();
         let mut disk = host.disk();

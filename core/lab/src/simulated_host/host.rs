@@ -4,7 +4,7 @@ use std::{
     net::Shutdown,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU32, Ordering},
+        atomic::{AtomicBool, AtomicU32, Ordering},
     },
     time::Duration,
 };
@@ -30,6 +30,8 @@ pub(super) struct SimulatedHost {
     pub(super) work: tokio::sync::Mutex<()>,
     commands: Mutex<Vec<String>>,
     boots: AtomicU32,
+    /// Whether its k3s waits for a start fence.
+    waits: AtomicBool,
 }
 
 impl SimulatedHost {
@@ -43,6 +45,7 @@ impl SimulatedHost {
             work: tokio::sync::Mutex::default(),
             commands: Mutex::default(),
             boots: AtomicU32::new(1),
+            waits: AtomicBool::new(false),
         }
     }
 
@@ -54,6 +57,20 @@ impl SimulatedHost {
     /// How often it was started.
     pub(super) fn boots(&self) -> u32 {
         self.boots.load(Ordering::SeqCst)
+    }
+
+    /// Whether its k3s waits for a start fence.
+    pub(super) fn waits(&self) -> bool {
+        self.waits.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn begin_waiting(&self) {
+        self.waits.store(true, Ordering::SeqCst);
+    }
+
+    /// Its k3s does not start by itself any more; whether it waited.
+    pub(super) fn stop_waiting(&self) -> bool {
+        self.waits.swap(false, Ordering::SeqCst)
     }
 
     pub(super) fn machine(&self) -> MutexGuard<'_, Machine> {
@@ -107,12 +124,19 @@ impl SimulatedHost {
     pub(super) async fn go_down(&self, world: &Arc<World>) {
         self.stop_listening();
         self.cut();
-        let id = self.machine().id.clone();
-        world.clusters().server_stopped(world, &id).await;
+        self.stop_k3s(world).await;
         let mut disk = self.disk();
         if let Some(number) = disk.armed.as_ref().map(|armed| armed.number) {
             disk.restore_rules(number);
         }
+    }
+
+    /// Its k3s neither runs nor waits.
+    pub(super) async fn stop_k3s(&self, world: &Arc<World>) {
+        self.stop_waiting();
+        let id = self.machine().id.clone();
+        world.clusters().server_stopped(world, &id).await;
+        let mut disk = self.disk();
         if let Some(k3s) = &mut disk.k3s {
             k3s.running = false;
         }

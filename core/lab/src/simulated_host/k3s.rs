@@ -100,6 +100,7 @@ pub(super) async fn install(world: &Arc<World>, host: &Arc<SimulatedHost>, call:
 
 /// Starts the installed k3s from its configuration; an error is its log.
 pub(super) async fn start(world: &Arc<World>, host: &Arc<SimulatedHost>) -> Result<(), String> {
+    host.stop_waiting();
     let scripted = {
         let mut pending = host.pending();
         match &mut pending.k3s {
@@ -178,6 +179,7 @@ fn authority_of(kubeconfig: &str) -> Option<Vec<u8>> {
 }
 
 pub(super) async fn uninstall(world: &Arc<World>, host: &SimulatedHost) -> Ended {
+    host.stop_waiting();
     let id = {
         host.disk().files.remove("/var/lib/honey/server");
         let disk = host.disk();

@@ -20,6 +20,7 @@ mod k3s_flags;
 mod listener;
 mod play;
 mod ssh;
+mod start_fence;
 mod steps;
 
 use std::sync::Arc;
