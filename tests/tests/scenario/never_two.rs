@@ -287,6 +287,49 @@ fn a_failover_raises_the_start_fence_and_moves_the_names() {
     assert_eq!(scene.workers(), ["ovh"]);
 }
 
+/// `ovh` takes over from a dead `hetzner`, whose machines are then switched on as they are. Each has booted at the end:
+/// whether its k3s is held back.
+fn the_dead_return(scene: &Scene) -> [bool; 3] {
+    dies(scene, "hetzner");
+    scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
+    assert_eq!(scene.workers(), ["ovh"]);
+    ["node-1", "node-2", "node-3"].map(|node| {
+        let machine = machine(scene, "hetzner", node);
+        scene.block_on(scene.lab().world().power_machine(&machine.id, true)).unwrap();
+        scene.lab().boxes().is_held_back(&machine.id)
+    })
+}
+
+#[test]
+fn a_source_that_returns_starts_nothing_while_it_is_fenced() {
+    let scene = both();
+    scene.edit("start-fence = false", "");
+    scene.honey(&["apply", "--yes"]).done();
+    assert_eq!(the_dead_return(&scene), [true; 3]);
+    let status = scene.honey(&["status"]).ends(1);
+    assert!(status.seen().contains("switched off by a failover"), "{}", status.seen());
+    assert_eq!(scene.workers(), ["ovh"]);
+    scene.call_log_is_clean();
+
+    // Nothing else holds it back.
+    let records = format!("/client/v4/zones/{}/dns_records", scene.zone());
+    let listed = scene.vendor("cloudflare", "GET", &format!("{records}?per_page=100"), None);
+    let is_fence = |record: &&Value| record["name"].as_str().unwrap().contains("honey-start");
+    for record in listed["result"].as_array().unwrap().iter().filter(is_fence) {
+        scene.vendor("cloudflare", "DELETE", &format!("{records}/{}", record["id"].as_str().unwrap()), None);
+    }
+    scene.until("it starts its worker", || scene.workers() == ["ovh", "hetzner"]);
+}
+
+/// The lab's project has `start-fence = false`.
+#[test]
+fn a_source_that_returns_without_a_fence_starts_a_second_worker() {
+    let scene = both();
+    assert_eq!(the_dead_return(&scene), [false; 3]);
+    let lab = scene.lab();
+    scene.until("two workers at once", || lab.call_log().overlap_ms(lab.world().clock.now_ms()) > 0);
+}
+
 #[test]
 fn sequence_9_gone_from_the_api_is_not_off() {
     let scene = both();
