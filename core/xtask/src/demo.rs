@@ -56,7 +56,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         None => build_honey(arguments.release)?,
     };
     let folder = target_directory().join("demo");
-    let lab = LabProcess::start(&honey, &folder)?;
+    let lab = LabProcess::start(&honey, &folder)?.with_start_fence()?;
     let (mut report, story) = story::play(&lab, !arguments.json)?;
     let path = arguments.timeline.clone().unwrap_or_else(|| folder.join("timeline.html"));
     std::fs::write(&path, timeline::page(&story))

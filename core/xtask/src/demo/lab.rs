@@ -12,11 +12,15 @@ use serde_json::{Value, json};
 use super::{
     call_log::CallLog,
     http::{request, status},
+    names::is_public,
 };
 use crate::workspace::{Failure, specifications};
 
 /// The runbook's zone.
 const ZONE: &str = "myhoneydue.com";
+
+/// What a lab's configuration says, and a project does not that says nothing of a start fence.
+const NO_FENCE: &str = "start-fence = false";
 
 /// Killed when dropped.
 struct Process(Child);
@@ -64,6 +68,18 @@ impl LabProcess {
         let control = Control::of(directory)?;
         let (directory, honey) = (directory.to_path_buf(), honey.to_path_buf());
         Ok(Self { _process: process, directory, honey, control })
+    }
+
+    /// The same with a start fence, as a project with a standby has it by default.
+    pub(crate) fn with_start_fence(self) -> Result<Self, Failure> {
+        let path = self.directory.join("honey.toml");
+        let failed = |error| Failure::File { path: path.clone(), error };
+        let text = std::fs::read_to_string(&path).map_err(failed)?;
+        let Some(line) = text.lines().find(|line| line.starts_with(NO_FENCE)) else {
+            return Err(Failure::Holds(format!("the lab's honey.toml has no `{NO_FENCE}`")));
+        };
+        std::fs::write(&path, text.replace(line, "")).map_err(failed)?;
+        Ok(self)
     }
 
     /// The honey command on this lab's configuration.
@@ -142,7 +158,7 @@ impl Control {
         status(&self.edge, (host, path))
     }
 
-    /// What the vendor of names itself serves for the zone: addresses by name.
+    /// What the vendor of names itself serves for the zone: addresses by public name.
     pub(crate) fn zone(&self) -> Result<BTreeMap<String, Vec<String>>, Failure> {
         let token = format!("Authorization: Bearer {}\r\n", self.token);
         let ask = |path: &str| parse(path, &request(&self.names, ("GET", path), &token, "")?);
@@ -156,6 +172,7 @@ impl Control {
             let text = |field: &str| record[field].as_str().unwrap_or_default().to_owned();
             names.entry(text("name")).or_default().push(text("content"));
         }
+        names.retain(|name, _| is_public(name));
         for values in names.values_mut() {
             values.sort();
         }

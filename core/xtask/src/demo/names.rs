@@ -11,11 +11,16 @@ pub(super) struct Led {
     pub(super) to: BTreeSet<String>,
 }
 
+/// Whether visitors ask for a name: those of start fences are for machines.
+pub(super) fn is_public(name: &str) -> bool {
+    !name.starts_with("*.honey-start.")
+}
+
 /// Every change, in order. `owners` has the cluster of each address.
 pub(super) fn led(objects: &[Object], owners: &BTreeMap<String, String>) -> Vec<Led> {
     let mut records: BTreeMap<&str, &str> = BTreeMap::new();
     let mut all: Vec<Led> = Vec::new();
-    for object in objects.iter().filter(|object| object.kind == "record") {
+    for object in objects.iter().filter(|object| object.kind == "record" && is_public(&object.name)) {
         // `name type content`.
         let mut fields = object.name.split(' ').skip(1);
         match (object.event.as_str(), fields.next(), fields.next()) {
@@ -60,6 +65,7 @@ mod tests {
             object(10, "1", "x A 127.0.0.1", "created"),
             object(10, "2", "y A 127.0.0.1", "created"),
             object(10, "3", "y TXT whatever", "created"),
+            object(20, "4", "*.honey-start.north.shop.x A 192.0.2.2", "created"),
             // One transaction, told line by line.
             object(50, "1", "x A 127.0.0.2", "changed"),
             object(51, "2", "y A 127.0.0.2", "changed"),

@@ -62,13 +62,20 @@ fn dead_source(player: &mut Player<'_>) -> Result<(), Failure> {
     player.step("status with a dead ovh", &["status"], 1).map(drop)
 }
 
-/// As they are, its machines would start a worker: their cluster never heard that it is not the active one.
+/// As they are, its machines would start a worker: their cluster never heard that it is not the active one. The start
+/// fence holds them back; a second worker would be in the report's overlap.
 fn its_return(player: &mut Player<'_>) -> Result<(), Failure> {
     let as_they_are = ["node", "reboot", "node-1", "--provider", "ovh", "--allow-quorum-loss", "--yes"];
     player.step("ovh as it was is refused", &as_they_are, 1)?;
+    player.befalls("somebody switches ovh's machines on as they are");
+    // It returns when each of them has booted.
+    player.lab.control().power("ovh", true)?;
+    // Exit code 1: its k3s waits, so its cluster is as silent as before.
+    player.step("status with a fenced ovh", &["status"], 1)?;
+    let workers = player.lab.call_log()?.running().join(" and ");
+    player.befalls(&format!("ovh's machines are up, and the worker runs on {workers}"));
     let afresh = ["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"];
-    player.step("ovh's machines start afresh", &afresh, 0)?;
-    player.befalls("ovh's machines have power again, and a fresh system");
+    player.step("ovh's old cluster is taken off", &afresh, 0)?;
     player.step("ovh returns as a standby", &["apply", "--provider", "ovh", "--yes"], 0)?;
     player.step("status after ovh's return", &["status"], 0).map(drop)
 }
