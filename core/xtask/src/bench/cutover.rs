@@ -52,9 +52,9 @@ fn model() -> Result<Line, Failure> {
     Ok(Line::limit("cutover", "the hand-off explored whole", "s", once(command, 0)?.seconds, 60.0))
 }
 
-/// A lab with both clusters.
+/// A lab with both clusters, each with its start fence.
 fn built(binary: &Path) -> Result<LabProcess, Failure> {
-    let lab = LabProcess::start(binary, &target_directory().join("bench-lab"))?;
+    let lab = LabProcess::start(binary, &target_directory().join("bench-lab"))?.with_start_fence()?;
     once(lab.honey(&["apply", "--yes"]), 0)?;
     once(lab.honey(&["apply", "--provider", "ovh", "--yes"]), 0)?;
     Ok(lab)
