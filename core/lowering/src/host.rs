@@ -7,7 +7,7 @@ use honey_model::{
     offer::bytes,
 };
 
-use super::{Lowering, Node, own};
+use super::{Lowering, Node, own, start_fence_sets};
 
 use crate::spec::{Deferred, HOST, HOST_FIREWALL, Host, HostFirewall, Rule, SSH};
 
@@ -74,7 +74,11 @@ impl Lowering<'_> {
                 start_fence: self.asked_before_start(),
             };
             let host = Address::of(&[self.input.instance, HOST, &node.name]);
-            self.add(own(host.clone(), HOST, &baseline, "cluster.host"));
+            let mut prepared = own(host.clone(), HOST, &baseline, "cluster.host");
+            // A machine that was there before its fence is not recorded anew, and k3s has to go before the fence does.
+            let sets = start_fence_sets(self.input.instance).map(|(address, _)| address);
+            prepared.after.extend(sets.into_iter().filter(|_| baseline.start_fence.is_some()));
+            self.add(prepared);
             let filter = HostFirewall {
                 machine: Deferred::output(&machine, ""),
                 ssh: self.ssh(),

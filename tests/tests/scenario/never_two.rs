@@ -370,6 +370,22 @@ fn a_source_that_returns_starts_nothing_while_it_is_fenced() {
     scene.until("it starts its worker", || scene.workers() == ["ovh", "hetzner"]);
 }
 
+/// Its machines were recorded before there was a fence. A name that is gone holds nothing back.
+#[test]
+fn a_source_that_has_returned_loses_its_fence_after_its_k3s() {
+    let scene = both();
+    scene.edit("start-fence = false", "");
+    scene.honey(&["apply", "--yes"]).done();
+    assert_eq!(the_dead_return(&scene), [true; 3]);
+    let destroyed =
+        scene.honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner"]).done().seen();
+    let last_server = destroyed.rfind("✓ hetzner/k3s-server/").expect(&destroyed);
+    let first_name = destroyed.find("✓ hetzner/record-set/start-fence").expect(&destroyed);
+    assert!(last_server < first_name, "{destroyed}");
+    assert_eq!(scene.workers(), ["ovh"]);
+    scene.call_log_is_clean();
+}
+
 /// The lab's project has `start-fence = false`.
 #[test]
 fn a_source_that_returns_without_a_fence_starts_a_second_worker() {

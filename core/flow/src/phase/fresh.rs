@@ -65,7 +65,8 @@ pub(crate) async fn where_silenced(
     let machines = nodes(session, instance).await?;
     let stay = machines.iter().filter(|server| server.k3s["machine_stays"] == true);
     let done = futures::future::try_join_all(stay.map(async |server| {
-        let message = format!("{instance}/{}: its vendor gives it a fresh system", server.name);
+        let message =
+            format!("{instance}/{}: its vendor gives it a fresh system, unless it answers", server.name);
         session.progress.tell(Event::Notice { message });
         reinstall(session, instance, server, &then).await
     }));
