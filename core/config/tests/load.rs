@@ -410,8 +410,8 @@ fn a_lease_leaves_time_to_ask_and_is_not_for_ever() {
 fn the_image_for_a_lease_is_named_by_its_digest() {
     let named = |image: &str| with("[stack]", &format!("lease = {{ image = \"{image}\" }}"));
     good(&named(&format!("r.example/lease@sha256:{}", "a".repeat(64))), |_| {});
-    assert!(bad(&named("r.example/lease:1"), |_| {}).contains("HNY0119 `r.example/lease:1` has no digest"));
-    assert!(bad(&named("r.example/lease@sha256:a"), |_| {}).contains("is not an image reference"));
+    assert!(bad(named("r.example/lease:1"), |_| {}).contains("HNY0119 `r.example/lease:1` has no digest"));
+    assert!(bad(named("r.example/lease@sha256:a"), |_| {}).contains("is not an image reference"));
 }
 
 #[test]
