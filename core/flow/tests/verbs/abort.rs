@@ -1,15 +1,18 @@
 //! Going back, from every place: whatever is asked for afterwards, the data is there and one worker.
 
+use std::pin::Pin;
+
 use honey_fakes::{ANY, Shop, context, for_good, named};
 use honey_flow::action::{
     apply,
     cutover::{self, CutoverPlan, HandoffStep},
 };
+use honey_model::Address;
 use honey_ports::{capability::Capabilities as _, cluster::Cluster as _, store::StateStore as _};
 use serde_json::json;
 
 use crate::support::{
-    abort, assert_all_is_at, code, cut_over, cut_over_to, home_of_worker, process, resume, workers,
+    abort, assert_all_is_at, code, cut_over, cut_over_to, home_of_worker, process, record, resume, workers,
 };
 
 /// The process ends right before this instance's worker would be started.
@@ -130,14 +133,17 @@ async fn a_lost_node_that_may_still_run_the_worker_keeps_the_source_from_startin
     assert_all_is_at(&shop, "north");
 }
 
-/// Both clusters have files on a volume.
+/// The stack of both instances has a claim, and each cluster has bound it to a volume with files of its own.
 fn with_data() -> Shop {
     let shop = Shop::new(1);
     for instance in ["north", "south"] {
         shop.cluster(instance).pods_end_after(3);
-        shop.cluster(instance).put(&json!({
+        let mut claim = json!({
             "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": { "name": "files", "namespace": "shop" },
-        }));
+        });
+        record(&shop, instance, &claim);
+        claim["spec"] = json!({ "volumeName": format!("files-of-{instance}") });
+        shop.cluster(instance).put(&claim);
     }
     shop
 }
@@ -145,25 +151,49 @@ fn with_data() -> Shop {
 /// Neither side lost anything, and one of them works.
 fn assert_whole_at(shop: &Shop, instance: &str) {
     assert_all_is_at(shop, instance);
-    for cluster in [shop.cluster("north"), shop.cluster("south")] {
-        assert!(cluster.object(&named("PersistentVolumeClaim", "files")).is_some());
+    let state = shop.world.store.state();
+    for side in ["north", "south"] {
+        let cluster = shop.cluster(side);
+        let claim = cluster.object(&named("PersistentVolumeClaim", "files")).expect("the claim is there");
+        assert_eq!(claim["spec"]["volumeName"], format!("files-of-{side}"), "one made anew is empty");
+        let address = Address::of(&[side, "kube", "shop", "PersistentVolumeClaim", "files"]);
+        assert!(state.resources.contains_key(&address), "{address} is recorded");
         assert_eq!(cluster.pods(&Shop::api()), 2);
     }
 }
 
-/// The shop and the plan after a cutover whose process ended after a record of its journal, for each but the last.
-async fn stopped_after_each_record() -> Vec<(Shop, CutoverPlan)> {
+/// How many records all journals have got so far.
+fn records(shop: &Shop) -> usize {
+    shop.world.script.objects("store", "append").len()
+}
+
+/// How many records a cutover writes that nothing stops. The last one seals its journal.
+async fn records_of_a_cutover() -> usize {
     let whole = Shop::new(1);
     cut_over(&whole).await.unwrap();
+    records(&whole)
+}
+
+/// The process that does this ends after the `nth` record that it writes.
+async fn kill_after<T>(shop: &Shop, nth: usize, work: Pin<Box<impl Future<Output = T>>>) {
+    shop.world.script.after("store", "append", ANY).nth(nth).kill();
+    assert!(shop.world.script.process(work).await.is_none(), "record {nth}");
+}
+
+/// The shop and the plan after a cutover whose process ended after a record of its journal.
+async fn stopped_after(nth: usize) -> (Shop, CutoverPlan) {
+    let shop = with_data();
+    let session = process(&shop.world, &shop.config);
+    let (plan, _) = Box::pin(cutover::prepare(&session, "south")).await.unwrap();
+    kill_after(&shop, nth, Box::pin(cutover::run(&session, &plan, "cutover-1"))).await;
+    (shop, plan)
+}
+
+/// The same for each record but the last.
+async fn stopped_after_each_record() -> Vec<(Shop, CutoverPlan)> {
     let mut all = Vec::new();
-    for nth in 1..whole.world.script.objects("store", "append").len() {
-        let shop = with_data();
-        let session = process(&shop.world, &shop.config);
-        let (plan, _) = cutover::prepare(&session, "south").await.unwrap();
-        shop.world.script.after("store", "append", ANY).nth(nth).kill();
-        let run = Box::pin(cutover::run(&session, &plan, "cutover-1"));
-        assert!(shop.world.script.process(run).await.is_none(), "record {nth}");
-        all.push((shop, plan));
+    for nth in 1..Box::pin(records_of_a_cutover()).await {
+        all.push(Box::pin(stopped_after(nth)).await);
     }
     all
 }
@@ -185,6 +215,38 @@ async fn a_failback_after_an_abort_keeps_the_data_ramen_1473() {
             assert_eq!(cut_over_to(&shop, to).await.unwrap().active, to);
             assert_whole_at(&shop, to);
         }
+    }
+}
+
+/// The way back is interrupted too, wherever the way there was.
+#[tokio::test(start_paused = true)]
+async fn a_second_abort_after_each_record_of_the_first_keeps_the_data_ramen_1473() {
+    for (there, (whole, _)) in (1..).zip(stopped_after_each_record().await) {
+        // Behind the point of no return the first abort is a cutover of its own, and the second one takes that back.
+        let is_behind = whole.world.store.state().active.may_run_singletons("south");
+        let home = if is_behind { "south" } else { "north" };
+        let before = records(&whole);
+        abort(&whole).await.unwrap();
+        let written = records(&whole) - before;
+        assert!(written > 1, "record {there}: there is a place to interrupt it");
+        for back in 1..written {
+            let (shop, _) = Box::pin(stopped_after(there)).await;
+            kill_after(&shop, back, Box::pin(abort(&shop))).await;
+            assert_eq!(abort(&shop).await.unwrap().active, home, "records {there} and {back}");
+            assert_whole_at(&shop, home);
+            assert_eq!(shop.world.store.unsealed().await.unwrap(), None);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_abort_after_each_record_of_a_failback_keeps_the_data_ramen_1473() {
+    for nth in 1..Box::pin(records_of_a_cutover()).await {
+        let shop = with_data();
+        assert_eq!(cut_over(&shop).await.unwrap().active, "south");
+        kill_after(&shop, nth, Box::pin(cut_over_to(&shop, "north"))).await;
+        assert_eq!(abort(&shop).await.unwrap().active, "south", "record {nth}");
+        assert_whole_at(&shop, "south");
     }
 }
 
