@@ -3,13 +3,18 @@
 //! What can happen between any two calls is explored whole by `cargo xtask model`, and thrown at random at the same code
 //! by core/flow/tests/verbs/chaos.rs; here the real binary plays the stories as they were seen.
 
-use std::fs;
+use std::{fs, thread};
 
 use honey_fault_proxy::{Interceptor, Reply, Request};
-use honey_lab::{Effect, FaultRule};
+use honey_lab::{
+    Effect, FaultRule,
+    kube::{Delivery, SimulatedCluster},
+    simulated_host::BoxFault,
+    world::Machine,
+};
 use honey_tests::{
     ready::both,
-    scene::{Running, Scene},
+    scene::{Ran, Running, Scene},
     team::{clone, typed},
 };
 use serde_json::{Value, json};
@@ -163,6 +168,42 @@ fn sequence_5_a_request_that_was_held_up() {
     scene.call_log_is_clean();
 }
 
+/// honey's own requests, as they were sent: those that open the target's guard and start its worker, and those that stop the
+/// source's.
+#[test]
+fn sequence_5_requests_that_arrive_when_the_role_has_moved_back() {
+    let scene = both();
+    let clusters = ["hetzner", "ovh"].map(|vendor| cluster(&scene, vendor));
+    for one in &clusters {
+        // Who hears nothing sends it again: so each change is held up once, and a move makes far fewer than these.
+        for nth in (1..100).step_by(2) {
+            one.script_delivery(nth, Delivery::Late);
+        }
+    }
+    for to in ["ovh", "hetzner"] {
+        scene.honey(&["cutover", "--to", to, "--yes"]).done();
+        assert_eq!(scene.workers(), [to]);
+    }
+    // What is to run, what the guard allows, and who a cluster takes for the active one.
+    let wanted = |one: &SimulatedCluster| {
+        let fields = [
+            ("apps", "deployments", "spec"),
+            ("admissionregistration.k8s.io", "validatingadmissionpolicies", "spec"),
+            ("", "configmaps", "data"),
+        ];
+        fields.map(|(group, plural, field)| {
+            one.objects(group, plural).iter().map(|object| object[field].clone()).collect::<Vec<Value>>()
+        })
+    };
+    for one in &clusters {
+        let before = wanted(one);
+        one.deliver_all();
+        assert_eq!(wanted(one), before, "{}", one.name());
+    }
+    assert_eq!(scene.workers(), ["hetzner"]);
+    scene.is_settled();
+}
+
 #[test]
 fn sequence_6_a_singleton_that_was_added_since_the_plan() {
     let scene = both();
@@ -182,6 +223,28 @@ fn sequence_6_a_singleton_that_was_added_since_the_plan() {
         refused.seen()
     );
     scene.until("the worker is back", || scene.workers() == ["hetzner"]);
+}
+
+#[test]
+fn sequence_6_a_singleton_that_was_deployed_since_the_plan_was_saved() {
+    let scene = own_stack::running();
+    scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
+    scene.honey(&["cutover", "--to", "ovh", "--plan-only", "-o", "move.plan"]).done();
+    let marked = "{ name: mailer, annotations: { honey.dev/singleton: \"true\" } }";
+    let reminder = own_stack::WORKER.replace("{ name: mailer }", marked).replace("mailer", "reminder");
+    scene.write("k8s/reminder.yaml", reminder);
+    for instance in ["hetzner", "ovh"] {
+        scene.honey(&["apply", "--provider", instance, "--yes"]).done();
+    }
+    let names = scene.records();
+    let refused = scene.honey(&["cutover", "move.plan", "--yes"]).ends(1).outcome();
+    assert!(refused.contains("HNY0213") && refused.contains("reminder was added"), "{refused}");
+    assert_eq!(scene.workers(), ["hetzner", "hetzner"]);
+    assert_eq!(scene.records(), names);
+    // A new plan takes both along.
+    scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
+    assert_eq!(scene.workers(), ["ovh", "ovh"]);
+    scene.call_log_is_clean();
 }
 
 #[test]
@@ -271,6 +334,39 @@ fn sequence_8_a_holder_in_another_namespace_of_processes() {
     assert!(refused.stderr.contains("HNY0704"), "{}", refused.seen());
 }
 
+/// By its times it has been silent for hours. That they go on changing shows that it lives.
+#[test]
+fn sequence_8_a_living_holder_whose_clock_is_hours_behind() {
+    let scene = Scene::start();
+    scene.honey(&["plan"]).done();
+    let their_time = || {
+        let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
+        now.as_millis() - 5 * 3_600_000
+    };
+    let since = their_time();
+    let beat = || {
+        let holder = json!({
+            "id": "theirs", "who": "colleague@there", "pid": 4_194_305, "command": "apply", "since_ms": since,
+            "heartbeat_ms": their_time(), "place": {"boot": "another", "processes": "pid:[1]", "began": 1},
+        });
+        // Whole or not at all, as honey writes it.
+        scene.write("beat.json", json!({"number": 3, "holder": holder}).to_string());
+        fs::rename(scene.folder().join("beat.json"), scene.folder().join(".honey/lock.json")).unwrap();
+    };
+    beat();
+    let arguments = ["apply", "--yes"];
+    let mut command = scene.command(&arguments);
+    let apply = thread::spawn(move || command.output().unwrap());
+    scene.until("honey ends", || {
+        beat();
+        apply.is_finished()
+    });
+    let refused = Ran::of(apply.join().unwrap(), &arguments).ends(1);
+    assert!(refused.stderr.contains("seems silent"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0704"), "{}", refused.seen());
+    assert!(scene.addresses("hetzner").is_empty(), "nothing was made");
+}
+
 /// As a project has it that says nothing of a fence. Its record sets have another owner than the names.
 #[test]
 fn a_failover_raises_the_start_fence_and_moves_the_names() {
@@ -301,6 +397,62 @@ fn sequence_9_gone_from_the_api_is_not_off() {
     let wake =
         scene.honey(&["node", "reboot", "node-1", "--provider", "hetzner", "--allow-quorum-loss", "--yes"]);
     assert!(wake.ends(1).stderr.contains("HNY0827"));
+    scene.call_log_is_clean();
+}
+
+/// The pod of the worker at `hetzner`, and the machine that it runs on.
+fn worker_and_its_machine(scene: &Scene) -> (Value, Machine) {
+    let mut pods = cluster(scene, "hetzner").objects("", "pods").into_iter();
+    let pod = pods.find(|pod| pod["metadata"]["labels"]["app.kubernetes.io/name"] == "worker").unwrap();
+    let home = machine(scene, "hetzner", pod["spec"]["nodeName"].as_str().unwrap());
+    (pod, home)
+}
+
+/// Its node is cut off, and the container works on. The lab cannot show a machine that tells of such a container over ssh: its
+/// machines count the pods that the API has. `a_container_that_outlives_its_pod_is_waited_for` in core/flow does.
+#[test]
+fn sequence_9_a_pod_that_was_deleted_by_force_is_not_a_container_that_ended() {
+    let scene = both();
+    let (source, (pod, home)) = (cluster(&scene, "hetzner"), worker_and_its_machine(&scene));
+    source.node_partitioned(&home.name);
+    let closed = BoxFault::SshRefuses { ms: 3_600_000 };
+    assert!(scene.block_on(async { scene.lab().boxes().inject(&home.id, closed) }));
+    // Else the source itself would start another one beside it, which is past any guard.
+    scale_worker(&scene, "hetzner", 0);
+    let name = pod["metadata"]["name"].as_str().unwrap();
+    source.delete("", "pods", "honeydue", name, &json!({"gracePeriodSeconds": 0}));
+    assert!(source.objects("", "pods").iter().all(|one| one["metadata"]["name"] != name));
+
+    let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1).outcome();
+    assert!(refused.contains("nobody could tell whether a singleton still runs there"), "{refused}");
+    assert_eq!(scene.workers(), ["hetzner"]);
+    scene.block_on(scene.lab().world().power_machine(&home.id, false)).unwrap();
+    scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
+    assert_eq!(scene.workers(), ["ovh"]);
+    scene.call_log_is_clean();
+}
+
+/// So the vendor answers to the token of another project too.
+#[test]
+fn sequence_9_no_such_machine_is_not_off() {
+    let scene = both();
+    let (_, home) = worker_and_its_machine(&scene);
+    // Without the others its API can neither stop the worker nor tell of it.
+    for node in ["node-1", "node-2", "node-3"] {
+        let other = machine(&scene, "hetzner", node);
+        if other.id != home.id {
+            scene.block_on(scene.lab().world().power_machine(&other.id, false)).unwrap();
+        }
+    }
+    let names = scene.records();
+    scene.lab().inject(FaultRule::new("hetzner", Effect::status(404)).times(0));
+    let refused = scene.honey(&["failover", "--to", "ovh", "--yes"]).ends(4).outcome();
+    assert!(refused.contains("the vendor knows no machine"), "{refused}");
+    assert_eq!(scene.workers(), ["hetzner"]);
+    assert_eq!(scene.records(), names);
+    scene.lab().clear_faults();
+    scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
+    assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 }
 
