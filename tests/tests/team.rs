@@ -56,6 +56,27 @@ fn what_one_operator_began_another_one_ends() {
     typed(&scene, ann, &["apply", "--resume"]).done();
     typed(&scene, bob, &["plan", "--provider", "ovh", "--detailed-exitcode"]).done();
 
+    // Eve has the repository and a key that is no recipient. Then she lists it, and nobody has run `honey state rekey`.
+    let third = tempfile::tempdir().unwrap();
+    let eve = third.path();
+    clone(ann, eve);
+    let with_hers = format!("{:?}", [&keys[0], &keys[1], &key(&scene, eve)]);
+    let unlisted = scene.read("honey.toml");
+    let listed = unlisted.replacen(&format!("{keys:?}"), &with_hers, 1);
+    let names = scene.records();
+    for (configuration, why) in
+        [(unlisted, "is not among the project's"), (listed, "cannot be read with your key")]
+    {
+        fs::write(eve.join("honey.toml"), configuration).unwrap();
+        let refused = typed(&scene, eve, &["cutover", "--to", "ovh", "--yes"]).ends(1).outcome();
+        for part in ["HNY0716", why, "`honey state rekey`"] {
+            assert!(refused.contains(part), "{refused}");
+        }
+        assert_eq!(scene.workers(), ["hetzner"]);
+        assert_eq!(scene.records(), names);
+        assert_eq!(unfinished(), Value::Null);
+    }
+
     // Ann's computer dies in the middle of a cutover.
     scene.lab().inject(FaultRule::new("cloudflare", Effect::Slow { ms: 600_000 }).path("/batch").times(0));
     let cutover = scene.begin(&["cutover", "--to", "ovh", "--yes"]);

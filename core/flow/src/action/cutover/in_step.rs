@@ -2,7 +2,8 @@
 //! wants of a standby, or, where the active instance was rolled back, those that production runs. What a standby does
 //! without is wanted of none, so it is no difference.
 
-use honey_model::{Active, Address, Diagnostic, State, codes, text::listed};
+use honey_lowering::kubeconfig_secret;
+use honey_model::{Active, Address, Diagnostic, Fault, State, codes, text::listed};
 use honey_plan::Operation;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -48,12 +49,13 @@ pub enum OutOfStep {
 /// nodes is asked for the names.
 ///
 /// # Errors
-/// Those of [`prepare`].
+/// HNY0716 where the operator's key does not open the access to the target; those of [`prepare`].
 pub async fn preflight(
     session: &Session,
     to: &str,
     out_of_step: OutOfStep,
 ) -> Result<(CutoverPlan, Scorecard), FlowError> {
+    Box::pin(refuse_without_key(session, to)).await?;
     // A registry that is down, say, must not keep anybody from leaving a place that is worse.
     let way_out = "; `honey cutover` with `--out-of-step` moves all the same";
     let found = async { Ok(Box::pin(compare(session, to, way_out)).await) };
@@ -79,8 +81,9 @@ pub async fn preflight(
 /// holds it up for a minute at most.
 ///
 /// # Errors
-/// Those of [`prepare_failover`].
+/// HNY0716 as for [`preflight`]; those of [`prepare_failover`].
 pub async fn preflight_failover(session: &Session, to: &str) -> Result<(CutoverPlan, Scorecard), FlowError> {
+    Box::pin(refuse_without_key(session, to)).await?;
     let late = || format!("no answer within {} seconds", PATIENCE.as_secs());
     let found = async {
         let found = timeout(PATIENCE, Box::pin(compare(session, to, ""))).await;
@@ -94,6 +97,14 @@ pub async fn preflight_failover(session: &Session, to: &str) -> Result<(CutoverP
     judge(&mut score, CHECK, found, OutOfStep::Warns);
     judge_visit(&mut score, visit, OutOfStep::Warns);
     Ok((plan, score))
+}
+
+/// One check after another would fail for it, and none would say what helps. Whatever else is wrong with the access, they tell.
+async fn refuse_without_key(session: &Session, to: &str) -> Result<(), Fault> {
+    match session.own.connections.secret(&kubeconfig_secret(to)).await {
+        Err(fault) if fault.code == codes::STATE_KEY_UNUSABLE => Err(fault),
+        _ => Ok(()),
+    }
 }
 
 fn judge(score: &mut Scorecard, check: &str, found: Judged, out_of_step: OutOfStep) {
