@@ -42,14 +42,16 @@ pub async fn after_cutover(
     moved: &CutoverOutcome,
 ) -> Result<Option<CutoverOutcome>, FlowError> {
     let settings = &session.config.cutover;
-    let serial = session.state().await?.serial;
+    let state = session.state().await?;
+    // Whether somebody has moved production since is asked before anything returns.
+    let (serial, as_left) = (state.serial, Box::new(session.as_of(&state)));
     let window = Duration::from_secs(settings.watch_seconds);
     let (started, remembered) = (Instant::now(), remembered(session.config.dns.as_ref()));
     // Where the first one failed too, going to and fro helps nobody.
     let may_return = settings.returns && !moved.is_return;
     let watched = loop {
         let left = window.saturating_sub(started.elapsed());
-        match healthy_for(session, &moved.to, Changed::Part, left).await {
+        match healthy_for(&as_left, &moved.to, Changed::Part, left).await {
             // Perhaps of the source, which serves nobody else any more.
             Err(FlowError::Unhealthy(_)) if may_return && started.elapsed() < remembered.min(PATIENCE) => {}
             ended => break ended,
@@ -59,6 +61,7 @@ pub async fn after_cutover(
         Err(FlowError::Unhealthy(failed)) if may_return => failed,
         // What else has to hold is no reason to go back: production is served here.
         Ok(()) => {
+            let session = if window.is_zero() { &as_left } else { session };
             let settled = settled(session, &moved.to, Changed::Instance).await;
             return settled.map(|()| None).map_err(stopped);
         }
