@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::{
     hook,
     images::{meant, places},
-    singleton::is_single_job,
+    singleton::{is_called, is_single_job},
     stand_in,
 };
 
@@ -113,6 +113,12 @@ pub(crate) fn done<'a>(state: &'a State, instance: &str) -> Vec<(&'a Address, &'
     });
     all.sort_by_key(|(address, object)| (is_marked(object) && leads(address), own(address)));
     all
+}
+
+/// Whether a name under `singletons` means a Job that some instance ran: no other one has it, and its own may have removed it.
+pub fn ran_as_singleton(state: &State, named: &str) -> bool {
+    let mut all = state.completed.iter().chain(recorded(state));
+    all.any(|(_, object)| is_single_job(object) && is_called(object, named))
 }
 
 /// What an operator reads of a Job that runs here because nobody is recorded to have completed it.

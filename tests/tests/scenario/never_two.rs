@@ -363,8 +363,9 @@ fn sequence_7_a_job_runs_once_though_production_moves() {
     scene.until("the Job is gone", || jobs("hetzner").len() == 1);
 
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
-    // No apply would start it there.
+    // No apply would start it there, and nobody misses it.
     scene.is_settled();
+    scene.honey(&["verify"]).done();
     assert_eq!((jobs("hetzner").len(), jobs("ovh").len()), (1, 0));
 }
 
@@ -534,7 +535,10 @@ fn sequence_9_a_pod_that_was_deleted_by_force_is_not_a_container_that_ended() {
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1).outcome();
     assert!(refused.contains("nobody could tell whether a singleton still runs there"), "{refused}");
     assert_eq!(scene.workers(), ["hetzner"]);
-    scene.block_on(scene.lab().world().power_machine(&home.id, false)).unwrap();
+    // Only its vendor's word counts.
+    let server = home.id.replace("hetzner/", "/v1/servers/");
+    scene.vendor("hetzner", "POST", &format!("{server}/actions/poweroff"), None);
+    scene.until("it is off", || scene.vendor("hetzner", "GET", &server, None)["server"]["status"] == "off");
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();

@@ -25,7 +25,7 @@ use std::time::Duration;
 use honey_cluster_ops::node::node_of;
 use honey_model::{Check, State, codes, text::visible};
 use honey_ports::cluster::Readiness;
-use honey_rules::{node::condition, singleton::means};
+use honey_rules::{active_only::ran_as_singleton, node::condition, singleton::means};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -181,7 +181,8 @@ async fn singletons(session: &Session, state: &State, instance: &str, leads: boo
     let configured = session.config.stack.as_ref().filter(|_| !state.rolled_back.contains_key(instance));
     let is_there = |named: &&str| all.iter().any(|one| means(named, &one.object.kind, &one.object.name));
     let declared = configured.into_iter().flat_map(|stack| &stack.singletons).map(String::as_str);
-    let missing: Vec<&str> = declared.filter(|named| !is_there(named)).collect();
+    let missing: Vec<&str> =
+        declared.filter(|named| !is_there(named) && !ran_as_singleton(state, named)).collect();
     match problems.is_empty() {
         false => Err(problems.join("; ")),
         true if !missing.is_empty() => Err(format!("configured and not there: {}", missing.join(", "))),
