@@ -1,6 +1,6 @@
 //! Snapshots of etcd, and the way back to one when quorum is lost.
 
-use honey_lab::kube::SimulatedCluster;
+use honey_lab::kube::{JobFault, SimulatedCluster};
 use honey_lab::simulated_host::BoxFault;
 use honey_lab::world::Machine;
 use honey_tests::{
@@ -133,7 +133,22 @@ fn a_restore_that_is_killed_is_finished_by_the_same_command() {
 #[test]
 fn a_standby_restored_from_its_active_days_starts_no_worker() {
     let scene = both();
+    // A Job that may run only once is at work when the snapshot is taken, and gone before the cutover.
+    let (source, container) =
+        (cluster(&scene, "hetzner"), json!({"name": "letter", "image": "shop/letter:1"}));
+    let letter = json!({
+        "apiVersion": "batch/v1", "kind": "Job",
+        "metadata": {"name": "letter", "namespace": "honeydue", "annotations": {"honey.dev/singleton": "true"}},
+        "spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [container]}}},
+    });
+    let letter_in = |cluster: &SimulatedCluster| {
+        cluster.objects("batch", "jobs").into_iter().find(|job| job["metadata"]["name"] == "letter")
+    };
+    source.script_job("letter", JobFault::Hang);
+    source.write_as("kubectl", &letter).unwrap();
     let taken = scene.honey(&["etcd", "snapshot", "--json"]).done().json();
+    source.delete("batch", "jobs", "honeydue", "letter", &json!({"propagationPolicy": "Foreground"}));
+    scene.until("the Job is gone", || letter_in(&source).is_none());
     let snapshot = taken["name"].as_str().unwrap().to_owned();
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
     assert_eq!(scene.workers(), ["ovh"]);
@@ -153,8 +168,9 @@ fn a_standby_restored_from_its_active_days_starts_no_worker() {
         ])
         .done()
         .json();
-    assert_eq!(done["held"], json!(["Deployment/worker"]), "{done}");
+    assert_eq!(done["held"], json!(["Deployment/worker", "Job/letter"]), "{done}");
     let cluster = cluster(&scene, "hetzner");
+    assert_eq!(letter_in(&cluster).unwrap()["spec"]["suspend"], true);
     let worker = |object: &&Value| object["metadata"]["name"] == "worker";
     let deployments = cluster.objects("apps", "deployments");
     assert_eq!(deployments.iter().find(worker).unwrap()["spec"]["replicas"], 0);

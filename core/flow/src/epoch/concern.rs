@@ -27,7 +27,10 @@ pub(crate) fn starts_one(operation: &Operation) -> bool {
 fn is_one(operation: &Operation) -> bool {
     let Some(desired) = &operation.desired else { return false };
     match operation.kind.as_str() {
-        KUBE_OBJECT if singleton::is_single_job(&desired["object"]) => operation.prior.is_none(),
+        KUBE_OBJECT if singleton::is_single_job(&desired["object"]) => {
+            // One that is replaced runs again.
+            operation.prior.is_none() || operation.action == Action::Replace
+        }
         KUBE_OBJECT => starts_one(operation),
         // Nobody is led anywhere by a new one.
         RECORD_SET if is_start_fence(operation) => changes_fence(operation),
@@ -125,6 +128,8 @@ mod tests {
         let one = |prior, desired| concerns(&[operation("kube-object", prior, desired)]).len();
         assert_eq!(one(None, job("true")), 1);
         assert_eq!(one(Some(job("true")), job("true")) + one(None, job("false")), 0);
+        let again = operation("kube-object", Some(job("true")), job("true"));
+        assert_eq!(concerns(&[Operation { action: Action::Replace, ..again }]).len(), 1);
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use honey_cluster_ops::{guard, schedule};
+use honey_cluster_ops::{guard, migration, schedule};
 use honey_flow::{Session, epoch};
 use honey_model::{Address, Fault};
 use honey_ports::{
@@ -60,6 +60,8 @@ pub(super) async fn hold(
         let marked = all.iter().filter(|one| is_marked_anywhere(one));
         known.extend(marked.filter_map(|object| name_of(object, version, kind)));
     }
+    // A Job of the active instance that was at work then has ended since, and would begin again.
+    known.extend(migration::at_work(context, cluster).await?);
     let mut held = Vec::new();
     for name in &known {
         if cluster.get(context, name).await?.is_none() {
@@ -69,10 +71,10 @@ pub(super) async fn hold(
         for pod in cluster.pods_of(context, name).await? {
             cluster.forget_pod(context, &pod).await?;
         }
-        if name.kind == "CronJob" {
-            suspend(context, cluster, name).await?;
-        } else {
-            cluster.scale(context, name, 0).await?;
+        match name.kind.as_str() {
+            "CronJob" => suspend(context, cluster, name).await?,
+            "Job" => cluster.merge_patch(context, name, &json!({ "spec": { "suspend": true } })).await?,
+            _ => cluster.scale(context, name, 0).await?,
         }
         held.push(format!("{}/{}", name.kind, name.name));
     }
