@@ -395,7 +395,7 @@ fn a_package_is_listed_by_its_name_alone() {
 }
 
 #[test]
-fn a_lease_leaves_time_to_ask_and_is_not_for_ever() {
+fn a_lease_leaves_time_to_ask_is_not_for_ever_and_names_its_image_by_digest() {
     for (seconds, fits) in [(29, false), (30, true), (3600, true), (3601, false)] {
         let text = with("[stack]", &format!("lease = {{ seconds = {seconds} }}"));
         if fits {
@@ -404,10 +404,6 @@ fn a_lease_leaves_time_to_ask_and_is_not_for_ever() {
             assert!(bad(&text, |_| {}).contains("HNY0113 `stack.lease.seconds`"), "{seconds}");
         }
     }
-}
-
-#[test]
-fn the_image_for_a_lease_is_named_by_its_digest() {
     let named = |image: &str| with("[stack]", &format!("lease = {{ image = \"{image}\" }}"));
     good(&named(&format!("r.example/lease@sha256:{}", "a".repeat(64))), |_| {});
     assert!(bad(named("r.example/lease:1"), |_| {}).contains("HNY0119 `r.example/lease:1` has no digest"));
