@@ -65,8 +65,10 @@ impl Opening {
                 Ok(place)
             }
             Some((shared, keys)) => {
+                let place = self.within(&shared, keys)?;
+                place.vault.fetch_ahead();
                 shared.check().await?;
-                self.within(&shared, keys)
+                Ok(place)
             }
         }
     }

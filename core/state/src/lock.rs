@@ -9,7 +9,7 @@ use std::{
     os::unix::fs::PermissionsExt as _,
     path::PathBuf,
     sync::{
-        Arc,
+        Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -300,6 +300,8 @@ pub struct LeaseLock {
     id: String,
     lost: Arc<AtomicBool>,
     released: AtomicBool,
+    /// The lock as it was when it was last found to be ours.
+    last_seen: Mutex<Option<VersionedLock>>,
     heartbeat: JoinHandle<()>,
 }
 
@@ -308,7 +310,7 @@ impl LeaseLock {
         let id = held.about.id.clone();
         let lost = Arc::new(AtomicBool::new(false));
         let heartbeat = tokio::spawn(beat(store.clone(), number, held, Arc::clone(&lost)));
-        Self { store, id, lost, released: AtomicBool::new(false), heartbeat }
+        Self { store, id, lost, released: AtomicBool::new(false), last_seen: Mutex::default(), heartbeat }
     }
 
     fn lost(&self, how: &str) -> Fault {
@@ -354,7 +356,10 @@ impl Lock for LeaseLock {
             return Err(self.lost("somebody else took it"));
         }
         match self.store.seen().await? {
-            Some(seen) if seen.is_held_by(&self.id) => Ok(()),
+            Some(seen) if seen.is_held_by(&self.id) => {
+                *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(seen);
+                Ok(())
+            }
             seen => match seen.and_then(VersionedLock::holder) {
                 Some(holder) => Err(self.lost(&format!("{} holds it", holder.who))),
                 None => Err(self.lost("somebody gave it back")),
@@ -365,6 +370,13 @@ impl Lock for LeaseLock {
     async fn release(&self) -> Result<(), Fault> {
         self.heartbeat.abort();
         self.released.store(true, Ordering::SeqCst);
+        // Most often nothing has changed since: the store need not be asked first.
+        let last_seen = self.last_seen.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(seen) = last_seen
+            && self.store.swap(Some(&seen), &Written { number: seen.written.number, holder: None }).await?
+        {
+            return Ok(());
+        }
         self.store.free(&self.id).await.map(drop)
     }
 }

@@ -5,11 +5,12 @@
 
 use std::{
     path::{Path as FilePath, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use async_trait::async_trait;
-use futures::TryStreamExt;
+use bytes::Bytes;
+use futures::{TryStreamExt, future::OptionFuture};
 use honey_model::{Fault, FaultClass, Revision, State, codes, state::STATE_VERSION};
 use honey_ports::{
     Event,
@@ -42,6 +43,7 @@ pub struct Store {
     folder: Option<PathBuf>,
     runs: Box<dyn Runs>,
     turns: Turns,
+    last_read: Mutex<Option<Bytes>>,
 }
 
 #[derive(Deserialize)]
@@ -89,7 +91,13 @@ impl Store {
             file: Some(folder.join("lock.json")),
             options,
         };
-        Ok(Self { lease, folder: Some(folder.to_owned()), runs: Box::new(runs), turns: Turns::default() })
+        Ok(Self {
+            lease,
+            folder: Some(folder.to_owned()),
+            runs: Box::new(runs),
+            turns: Turns::default(),
+            last_read: Mutex::default(),
+        })
     }
 
     /// On any object store that swaps conditionally, shared by everybody who can reach it.
@@ -97,7 +105,13 @@ impl Store {
         let (shown, keep) = (shown.to_owned(), options.keep);
         let runs = SharedRuns { objects: objects.clone(), shown: shown.clone(), keep };
         let lease = LeaseStore { objects, shown, guard: None, file: None, options };
-        Self { lease, folder: None, runs: Box::new(runs), turns: Turns::default() }
+        Self {
+            lease,
+            folder: None,
+            runs: Box::new(runs),
+            turns: Turns::default(),
+            last_read: Mutex::default(),
+        }
     }
 
     /// The same, which notes there each time that it has taken the lock.
@@ -156,11 +170,11 @@ impl Store {
         Documents { lease: &self.lease, folder: self.folder.as_deref() }
     }
 
-    async fn get(&self, place: &Path) -> Result<Option<(bytes::Bytes, UpdateVersion)>, Fault> {
+    async fn get(&self, place: &Path) -> Result<Option<(Bytes, UpdateVersion)>, Fault> {
         self.documents().get(place).await
     }
 
-    async fn put(&self, place: &Path, bytes: bytes::Bytes, mode: PutMode) -> Result<(), object_store::Error> {
+    async fn put(&self, place: &Path, bytes: Bytes, mode: PutMode) -> Result<(), object_store::Error> {
         self.documents().put(place, bytes, mode).await
     }
 
@@ -183,10 +197,36 @@ impl Store {
         Ok(all)
     }
 
-    /// Removes all but the newest of these earlier states.
+    /// The state's document. Of a shared one it is remembered.
+    async fn read(&self) -> Result<Option<Bytes>, Fault> {
+        let read = self.get(&Self::state_place()).await?.map(|(bytes, _)| bytes);
+        if self.folder.is_none() {
+            self.last_read.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&read);
+        }
+        Ok(read)
+    }
+
+    /// The document that was read last, if a state was made from it. It serves one write.
+    fn as_read(&self, state: &State) -> Option<Bytes> {
+        let read = self.last_read.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let is_same = |there: Identity| there.lineage == state.lineage && there.serial == state.serial;
+        read.filter(|bytes| decode(bytes).is_ok_and(is_same))
+    }
+
+    /// Keeps a state that is about to be replaced; gives back all earlier ones, the oldest first.
+    async fn keep(&self, serial: u64, bytes: Bytes) -> Result<Vec<Path>, Fault> {
+        let place = Self::version_place(serial);
+        let (kept, versions) = futures::join!(self.put(&place, bytes, PutMode::Overwrite), self.versions());
+        kept.map_err(|error| fault_of("keep the earlier state in", &self.lease.shown, &error))?;
+        let mut versions = versions?;
+        if let Err(at) = versions.binary_search(&place) {
+            versions.insert(at, place);
+        }
+        Ok(versions)
+    }
+
+    /// Removes all but the last of these earlier states.
     async fn prune(&self, mut versions: Vec<Path>) -> Result<(), Fault> {
-        versions.sort();
-        versions.dedup();
         versions.truncate(versions.len().saturating_sub(self.lease.options.keep));
         let removed = remove(self.lease.objects.as_ref(), versions).await;
         removed.map_err(|error| fault_of("remove an old state in", &self.lease.shown, &error))
@@ -241,7 +281,7 @@ impl Store {
 #[async_trait]
 impl StateStore for Store {
     async fn load(&self) -> Result<Option<State>, Fault> {
-        let Some((bytes, _)) = self.get(&Self::state_place()).await? else { return Ok(None) };
+        let Some(bytes) = self.read().await? else { return Ok(None) };
         match decode::<State>(&bytes) {
             Ok(state) => Ok(Some(state)),
             Err(unreadable) => Err(self.explain(unreadable).await),
@@ -252,14 +292,15 @@ impl StateStore for Store {
         // Held until it is written: of two processes on a local directory one compares after the other has written.
         let _guard = self.lease.guarded().await?;
         let shown = &self.lease.shown;
-        // What does not rest on another request goes out beside it: the store may be far away.
         let place = Self::state_place();
-        let (current, mut versions) = futures::try_join!(self.get(&place), self.versions())?;
-        let mut earlier = None;
-        let mode = match &current {
-            None => PutMode::Create,
+        // The store may be far away: what is most likely there is kept while it is asked.
+        let (likely, serial) = (self.as_read(state), state.serial);
+        let ahead = OptionFuture::from(likely.clone().map(|bytes| self.keep(serial, bytes)));
+        let (current, ahead) = futures::join!(self.get(&place), ahead);
+        let (mode, versions) = match current? {
+            None => (PutMode::Create, Vec::new()),
             Some((bytes, version)) => {
-                let there: Identity = match decode(bytes) {
+                let there: Identity = match decode(&bytes) {
                     Ok(there) => there,
                     Err(unreadable) => return Err(self.explain(unreadable).await),
                 };
@@ -270,32 +311,23 @@ impl StateStore for Store {
                 if there.serial != state.serial {
                     return Err(moved(shown, state.serial, there.serial));
                 }
-                earlier = Some((Self::version_place(there.serial), bytes.clone()));
-                if self.lease.guard.is_some() { PutMode::Overwrite } else { PutMode::Update(version.clone()) }
+                let mode =
+                    if self.lease.guard.is_some() { PutMode::Overwrite } else { PutMode::Update(version) };
+                match ahead.filter(|_| likely.as_ref() == Some(&bytes)) {
+                    Some(versions) => (mode, versions?),
+                    None => (mode, self.keep(serial, bytes).await?),
+                }
             }
         };
-        let next = bytes::Bytes::from(encode_next(state));
-        let keep = async {
-            let Some((place, bytes)) = &earlier else { return Ok(()) };
-            let kept = self.put(place, bytes.clone(), PutMode::Overwrite).await;
-            kept.map_err(|error| fault_of("keep the earlier state in", shown, &error))
-        };
-        let write = self.put(&place, next.clone(), mode);
-        let (kept, written) = match self.folder {
-            // A disk that takes no copy is full.
-            Some(_) => (Ok(keep.await?), write.await),
-            None => futures::join!(keep, write),
-        };
+        let next = Bytes::from(encode_next(state));
+        let written = self.put(&place, next.clone(), mode).await;
         // An answer that got lost, or comes too late, leaves the write done; and a store may say so of one that it has
         // lost. What follows rests on it. Only this machine's own disk is believed.
         let is_doubtful = written.is_err() || self.folder.is_none();
-        let is_there = async {
-            Ok::<_, Fault>(!is_doubtful || self.get(&place).await?.is_some_and(|(now, _)| now == next))
-        };
-        versions.extend(earlier.map(|(place, _)| place));
+        let read = async { if is_doubtful { self.read().await } else { Ok(Some(next.clone())) } };
         let pruned = async { if written.is_ok() { self.prune(versions).await } else { Ok(()) } };
-        let (is_there, pruned) = futures::join!(is_there, pruned);
-        if !is_there? {
+        let (now, pruned) = futures::join!(read, pruned);
+        if now? != Some(next) {
             return Err(match written {
                 Ok(()) => lost(shown),
                 Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => {
@@ -305,7 +337,7 @@ impl StateStore for Store {
             });
         }
         state.serial += 1;
-        kept.and(pruned)
+        pruned
     }
 
     async fn lock(&self, command: &str) -> Result<Box<dyn Lock>, Fault> {

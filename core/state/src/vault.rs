@@ -97,7 +97,7 @@ impl fmt::Debug for Sources {
 
 /// The secrets of one project.
 pub struct Vault {
-    kept: Box<dyn Kept>,
+    kept: Arc<dyn Kept>,
     /// Where they are files of this machine.
     folder: Option<PathBuf>,
     sources: Sources,
@@ -135,18 +135,28 @@ impl Vault {
     /// Where it cannot be made or read.
     pub fn open(folder: &Path, sources: Sources) -> Result<Self, Fault> {
         private_directory(folder)?;
-        let kept = Box::new(Folder(folder.to_owned()));
+        let kept = Arc::new(Folder(folder.to_owned()));
         Ok(Self { kept, folder: Some(folder.to_owned()), sources, making: Mutex::new(()) })
     }
 
     /// The operator's own sources alone: nothing is kept.
     pub fn reading(sources: Sources) -> Self {
-        Self { kept: Box::new(Folder(PathBuf::new())), folder: None, sources, making: Mutex::new(()) }
+        Self { kept: Arc::new(Folder(PathBuf::new())), folder: None, sources, making: Mutex::new(()) }
     }
 
     /// The same beside a state that several operators share, encrypted for them.
     pub(crate) fn shared(kept: Sealed, sources: Sources) -> Self {
-        Self { kept: Box::new(kept), folder: None, sources, making: Mutex::new(()) }
+        Self { kept: Arc::new(kept), folder: None, sources, making: Mutex::new(()) }
+    }
+
+    /// Begins to fetch what it keeps from a store that may be far away, and returns at once. Whoever needs a secret is told
+    /// what went wrong.
+    ///
+    /// # Panics
+    /// Outside of a runtime.
+    pub fn fetch_ahead(&self) {
+        let kept = Arc::clone(&self.kept);
+        tokio::spawn(async move { kept.names().await });
     }
 
     /// The same place with other sources of the operator's own secrets.
