@@ -189,6 +189,17 @@ async fn stopped_after(nth: usize) -> (Shop, CutoverPlan) {
     (shop, plan)
 }
 
+/// Its process was only frozen, and has read the state already. Found by the seeds 286 and 1166 of the lab's cutovers.
+#[tokio::test(start_paused = true)]
+async fn a_claim_that_comes_after_the_abort_is_refused() {
+    let (shop, _) = stopped_after(2).await;
+    let mut read_before = shop.world.store.state();
+    assert!(read_before.active.may_run_singletons("north"), "nothing is claimed yet");
+    abort(&shop).await.unwrap();
+    assert_eq!(shop.world.store.save(&mut read_before).await.unwrap_err().code, "HNY0703");
+    assert_whole_at(&shop, "north");
+}
+
 /// The same for each record but the last.
 async fn stopped_after_each_record() -> Vec<(Shop, CutoverPlan)> {
     let mut all = Vec::new();

@@ -67,6 +67,19 @@ pub(super) async fn change(session: &Session, plan: &CutoverPlan, change: Change
     session.ports.store.save(&mut state).await
 }
 
+/// Before a cutover is taken back that has changed nothing of the state: writes it as it is. The claim of whoever began the
+/// move, and was only frozen, is refused then like every other change from an older state.
+///
+/// # Errors
+/// A fault of the store.
+pub(super) async fn forestall_claim(session: &Session, plan: &CutoverPlan) -> Result<(), Fault> {
+    let mut state = session.state().await?;
+    match position(&state, plan) {
+        Position::NotBegun => session.ports.store.save(&mut state).await,
+        _ => Ok(()),
+    }
+}
+
 /// The records of names and singletons as they are with `instance` active.
 fn record(state: &mut State, plan: &CutoverPlan, instance: &str) {
     let forward = instance == plan.to;

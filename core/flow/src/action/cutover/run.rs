@@ -4,7 +4,7 @@ use honey_engine::{
     RunKind,
     procedure::{Procedure, Request},
 };
-use honey_handoff::{Position, Route};
+use honey_handoff::{Heading, Position, Route};
 use honey_model::{Diagnostic, codes};
 use honey_ports::{Event, store::Lock};
 
@@ -105,6 +105,9 @@ pub async fn resume(session: &Session) -> Result<CutoverOutcome, FlowError> {
             _ => Route::onward(position),
         };
         let Some(route) = route else { return Err(set_overtaken_aside(session, procedure).await) };
+        if route.heading() == Heading::Back {
+            role::forestall_claim(session, &plan).await?;
+        }
         if plan.vouched != before && !procedure.was_aborted() {
             procedure.begin_again(plan.request()).await?;
         }
@@ -130,6 +133,7 @@ pub async fn abort(session: &Session) -> Result<CutoverOutcome, FlowError> {
             let Some(route) = Route::back(position) else {
                 return Err(set_overtaken_aside(session, procedure).await);
             };
+            role::forestall_claim(session, &plan).await?;
             let remark = aborted(&procedure, &plan);
             return walk(session, lock.as_ref(), procedure, &plan, route, Some(&remark)).await;
         }
