@@ -178,6 +178,11 @@ impl LeaseStore {
         }
     }
 
+    /// Frees the lock as it was seen; false where it is another one by now.
+    async fn give_back(&self, seen: &VersionedLock) -> Result<bool, Fault> {
+        self.swap(Some(seen), &Written { number: seen.written.number, holder: None }).await
+    }
+
     /// Gives the lock back for the holder with this id; false where it has another one.
     pub(crate) async fn free(&self, id: &str) -> Result<bool, Fault> {
         for _ in 0..TRIES {
@@ -185,7 +190,7 @@ impl LeaseStore {
             if !seen.is_held_by(id) {
                 return Ok(seen.written.holder.is_none());
             }
-            if self.swap(Some(&seen), &Written { number: seen.written.number, holder: None }).await? {
+            if self.give_back(&seen).await? {
                 return Ok(true);
             }
         }
@@ -373,7 +378,7 @@ impl Lock for LeaseLock {
         // Most often nothing has changed since: the store need not be asked first.
         let last_seen = self.last_seen.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(seen) = last_seen
-            && self.store.swap(Some(&seen), &Written { number: seen.written.number, holder: None }).await?
+            && self.store.give_back(&seen).await?
         {
             return Ok(());
         }

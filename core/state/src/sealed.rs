@@ -12,7 +12,7 @@ use honey_model::{Fault, Secret};
 use object_store::{ObjectStore, ObjectStoreExt as _, PutMode, PutOptions, PutPayload, path::Path};
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::{fault::fault_of, kept::Kept, keys::Keys, turns::Turns};
+use crate::{documents::remove, fault::fault_of, kept::Kept, keys::Keys, turns::Turns};
 
 /// Secrets that are fetched at once.
 const AT_ONCE: usize = 32;
@@ -158,13 +158,10 @@ impl Kept for Sealed {
     async fn remove(&self, name: &str) -> Result<(), Fault> {
         let mut known = self.known.lock().await;
         known.by_name.remove(name);
-        match self.objects.delete(&Self::place(name)).await {
-            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
-            Err(error) => {
-                known.turn = None;
-                Err(fault_of("remove a secret in", &self.shown, &error))
-            }
-        }
+        remove(self.objects.as_ref(), vec![Self::place(name)]).await.map_err(|error| {
+            known.turn = None;
+            fault_of("remove a secret in", &self.shown, &error)
+        })
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
