@@ -52,14 +52,14 @@ pub async fn ended(
         if started.elapsed() > LIMIT {
             return Err(still_at_work(other));
         }
-        let message = format!("waiting for Job/{} to end: it changes shared data", visible(&other.name, 100));
+        let message = format!("waiting for Job/{} to end: it may run only once", visible(&other.name, 100));
         pause(context, &message, POLL).await?;
     }
 }
 
 fn cannot_start(job: &ObjectName, why: &str) -> Fault {
     let (name, namespace) = shown(job);
-    let text = format!("Job/{name} changes shared data and starts as soon as its image can be pulled: {why}");
+    let text = format!("Job/{name} may run only once and starts as soon as its image can be pulled: {why}");
     let help = format!(
         "nothing of it has run: `kubectl delete job {name} --namespace {namespace}` takes it away; then run the same command \
          again"
@@ -74,7 +74,7 @@ fn shown(job: &ObjectName) -> (String, String) {
 
 fn still_at_work(job: &ObjectName) -> Fault {
     let (name, namespace) = shown(job);
-    let text = format!("Job/{name} changes shared data and has not ended after {} s", LIMIT.as_secs());
+    let text = format!("Job/{name} may run only once and has not ended after {} s", LIMIT.as_secs());
     let help = format!(
         "`kubectl logs job/{name} --namespace {namespace}` shows what it does; once you are sure that it may be stopped: \
          `kubectl delete job {name} --namespace {namespace}`"
