@@ -1,17 +1,16 @@
-//! k3s on each machine (servers one after another, then agents side by side), the kubeconfig, node labels.
+//! k3s on each machine (servers one after another, then agents side by side), and the kubeconfig.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use honey_config::{Config, schema::ApiAccess};
-use honey_model::{Address, codes};
+use honey_model::Address;
 use honey_ports::host::K3sBinary;
 use honey_reach::connect::Machine;
 
-use super::{Lowering, Node, own, registries::of_machines};
+use super::{Lowering, own, registries::of_machines};
 
 use crate::spec::{
-    ConfigFile, Deferred, HOST_FIREWALL, K3s, K3sSettings, KUBECONFIG, Kubeconfig, NODE_LABEL, NODE_TAINT,
-    NodeLabel, NodeTaint, SERVER, kind_of,
+    ConfigFile, Deferred, HOST_FIREWALL, K3s, K3sSettings, KUBECONFIG, Kubeconfig, SERVER, kind_of,
 };
 
 impl Lowering<'_> {
@@ -73,7 +72,6 @@ impl Lowering<'_> {
             self.add(k3s);
         }
         self.kubeconfig(servers);
-        self.labels();
     }
 
     fn kubeconfig(&mut self, servers: Vec<Deferred<Machine>>) {
@@ -94,68 +92,6 @@ impl Lowering<'_> {
             .after
             .extend(self.servers().last().into_iter().chain(agents).map(|node| node.k3s(instance)));
         self.add(kubeconfig);
-    }
-
-    fn labels(&mut self) {
-        let cluster = &self.input.config.cluster;
-        for node in self.nodes.iter().filter(|node| !node.is_server()) {
-            let mut labels = cluster.agent.labels.clone();
-            labels.extend(cluster.labels.get(&node.name).cloned().unwrap_or_default());
-            if !labels.is_empty() {
-                self.label(&node.name, node, &labels, "cluster.agent.labels");
-            }
-            self.taint(node);
-        }
-        let mut named: BTreeMap<&str, &str> = BTreeMap::new();
-        for (role, labels) in &cluster.labels {
-            let origin = format!("cluster.labels.{role}");
-            let found = self.nodes.iter().find(|node| node.is_called(role));
-            if let Some(other) = found.and_then(|node| named.insert(&node.name, role)) {
-                let text =
-                    format!("`{other}` and `{role}` are the same server: write its labels in one place");
-                self.problem(codes::LABEL_ROLE_FITS_NO_SERVER, text, &origin);
-                continue;
-            }
-            match found {
-                Some(node) if node.is_server() => self.label(role, node, labels, &origin),
-                // Above, with those of all agents.
-                Some(_) => {}
-                None => {
-                    let text = format!(
-                        "`{role}` is no role: use `first`, `second` … up to the number of servers, `node-N` or `agent-N`"
-                    );
-                    self.problem(codes::LABEL_ROLE_FITS_NO_SERVER, text, &origin);
-                }
-            }
-        }
-    }
-
-    /// Agents come with them; this is for those that are there when they change.
-    fn taint(&mut self, node: &Node) {
-        let (instance, origin) = (self.input.instance, "cluster.agent.taints");
-        let taints: BTreeSet<_> = self.input.config.cluster.agent.taints.iter().cloned().collect();
-        let desired = NodeTaint {
-            kubeconfig: kubeconfig_output(instance),
-            node: Deferred::output(&node.k3s(instance), "/node_name"),
-            taints: taints.into_iter().collect(),
-        };
-        if !desired.taints.is_empty()
-            && let Some(address) = self.address(&[NODE_TAINT, &node.name], origin)
-        {
-            self.add(own(address, NODE_TAINT, &desired, origin));
-        }
-    }
-
-    fn label(&mut self, role: &str, node: &Node, labels: &BTreeMap<String, String>, origin: &str) {
-        let instance = self.input.instance;
-        let desired = NodeLabel {
-            kubeconfig: kubeconfig_output(instance),
-            node: Deferred::output(&node.k3s(instance), "/node_name"),
-            labels: labels.clone(),
-        };
-        if let Some(address) = self.address(&[NODE_LABEL, role], origin) {
-            self.add(own(address, NODE_LABEL, &desired, origin));
-        }
     }
 }
 

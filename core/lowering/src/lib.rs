@@ -28,7 +28,6 @@ mod start_fence;
 mod template;
 mod tls;
 mod uses;
-mod value;
 mod vendor_firewall;
 
 use honey_config::{Config, schema::Instance};
@@ -40,7 +39,7 @@ pub use dns::full_name;
 pub use guard::{guard_address, guard_addresses};
 pub use honey_lease::{FENCED, MAY_START, Says, Wording};
 pub use lowering::Input;
-pub use node::{Node, node_name, nodes};
+pub use node::{Node, nodes};
 pub use notifier::notifier_addresses;
 pub use parameters::{StandIns, exchanged, fill_secret, hide, is_made_of_reference};
 pub use recorded::{digest_in_revision, recorded};
@@ -49,6 +48,7 @@ pub use rendered::{Scopes, StackObject, StackObjects};
 pub use resource::object;
 pub use restored::{Restored, restored};
 pub use role::name_active;
+pub use spec::node_name;
 pub use stack::stays;
 pub use start_fence::{start_fence_address, start_fence_name, start_fence_sets};
 pub use tls::public_names;
@@ -85,22 +85,7 @@ pub fn lower(input: &Input<'_>) -> Result<Desired, Vec<Diagnostic>> {
     let desired = Desired { scopes, configuration: Some(fingerprint(input.config)), ..Desired::default() };
     let nodes = nodes(input.config, input.instance, instance);
     let mut lowering = Lowering { input, instance, nodes: &nodes, desired, problems: Vec::new() };
-    lowering.values();
-    lowering.shared();
-    lowering.certificate();
-    lowering.machines();
-    lowering.hosts();
-    lowering.cluster();
-    lowering.stack();
-    lowering.public_service();
-    lowering.lease_programs();
-    lowering.guard();
-    lowering.served_certificate();
-    lowering.notifier();
-    if active {
-        lowering.dns();
-        lowering.strict_edge();
-    }
+    spec::want_all(&mut lowering, active);
     if lowering.problems.is_empty() { Ok(lowering.desired) } else { Err(lowering.problems) }
 }
 
@@ -132,7 +117,6 @@ pub fn lower_shared(config: &Config) -> Result<Desired, Vec<Diagnostic>> {
     let desired = Desired { scopes, configuration: Some(fingerprint(config)), ..Desired::default() };
     let mut lowering =
         Lowering { input: &input, instance: &instance, nodes: &[], desired, problems: Vec::new() };
-    lowering.values();
-    lowering.shared();
+    spec::want_shared(&mut lowering);
     if lowering.problems.is_empty() { Ok(lowering.desired) } else { Err(lowering.problems) }
 }

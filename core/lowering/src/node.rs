@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::object;
 
-use crate::spec::kind_of;
+use crate::spec::{kind_of, node_name};
 
 /// One machine of a cluster.
 #[derive(Clone, Debug)]
@@ -45,15 +45,6 @@ pub fn nodes(config: &Config, name: &str, instance: &Instance) -> Vec<Node> {
     };
     let servers = (0..config.cluster.servers as usize).map(server);
     servers.chain((0..config.cluster.agents as usize).map(agent)).collect()
-}
-
-/// `node-1` for the first server, `agent-1` for the first agent.
-pub fn node_name(role: K3sRole, index: usize) -> String {
-    let word = match role {
-        K3sRole::Server => "node",
-        K3sRole::Agent => "agent",
-    };
-    format!("{word}-{}", index + 1)
 }
 
 impl Node {

@@ -6,7 +6,8 @@ use honey_model::{Address, Diagnostic, Lifecycle, Resource, codes};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::spec::DRIVER;
+/// The name under which the driver of honey's own kinds stands in plans and state.
+pub const DRIVER: &str = "honey";
 
 pub(super) fn checked_address(segments: &[&str], origin: &str) -> Result<Address, Diagnostic> {
     Address::new(&segments.join("/"))

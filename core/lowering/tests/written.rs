@@ -95,25 +95,27 @@ fn stack(namespace: &str) -> StackObjects {
     }
 }
 
-/// The desired value as its kind reads it, written again.
+/// The desired value as its kind reads it, written again. A kind that is not listed has this test beside its type.
 fn read(one: &Resource) -> Value {
     fn typed<T: Serialize + DeserializeOwned>(desired: &Value) -> Value {
         json!(serde_json::from_value::<T>(desired.clone()).unwrap())
     }
     match one.kind.as_str() {
-        spec::VALUE => typed::<spec::PlainValue>(&one.desired),
         spec::HOST => typed::<spec::Host>(&one.desired),
         spec::HOST_FIREWALL => typed::<spec::HostFirewall>(&one.desired),
         spec::SERVER | spec::AGENT => typed::<spec::K3s>(&one.desired),
         spec::KUBECONFIG => typed::<spec::Kubeconfig>(&one.desired),
-        spec::NODE_LABEL => typed::<spec::NodeLabel>(&one.desired),
-        spec::NODE_TAINT => typed::<spec::NodeTaint>(&one.desired),
         spec::KUBE_OBJECT => typed::<spec::KubeObject>(&one.desired),
         spec::KUBE_SECRET => typed::<spec::KubeSecret>(&one.desired),
         spec::LEASE_PROGRAM => typed::<spec::LeaseProgram>(&one.desired),
         spec::CERTIFICATE => typed::<spec::Certificate>(&one.desired),
         spec::SERVED_CERTIFICATE => typed::<spec::ServedCertificate>(&one.desired),
-        other => panic!("{other} has no specification"),
+        other => {
+            let file = format!("{}/src/spec/{}.rs", env!("CARGO_MANIFEST_DIR"), other.replace('-', "_"));
+            let text = std::fs::read_to_string(&file).unwrap_or_default();
+            assert!(text.contains("fn what_states_hold_is_read_whole"), "{file} has no test of the JSON");
+            one.desired.clone()
+        }
     }
 }
 

@@ -2,6 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The kind of [`Certificate`].
+pub const CERTIFICATE: &str = "certificate";
+/// A plugin's kind: what its vendor signs for a [`Certificate`]. Wanted with `zone`, `hostnames` and `csr`, which it tells
+/// back; its outputs are `certificate` in PEM, and `expires_on`, which begins with the day as in `2040-01-31`.
+pub const ORIGIN_CERTIFICATE: &str = "origin-certificate";
+
 /// What [`Certificate::certificate`] is while no other one has to take its place.
 pub const VALID: &str = "valid for all names";
 

@@ -4,6 +4,9 @@ use serde::Serialize;
 
 use super::Deferred;
 
+/// A plugin's kind, each a [`Firewall`].
+pub const FIREWALL: &str = "firewall";
+
 /// What no rule allows does not come in.
 #[derive(Clone, Debug, Serialize)]
 pub struct Firewall {

@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Deferred;
 
+/// The kind of [`Host`].
+pub const HOST: &str = "host";
+
 /// What a machine gets before anything runs on it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Host {

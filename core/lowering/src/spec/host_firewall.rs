@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Deferred;
 
+/// The kind of [`HostFirewall`].
+pub const HOST_FIREWALL: &str = "host-firewall";
+
 /// As the port of a [`Rule`]: the port on which honey reaches the host over ssh. Only the host knows it.
 pub const SSH: &str = "ssh";
 

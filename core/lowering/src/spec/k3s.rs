@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Deferred;
 
-use crate::node_name;
+/// The kind of servers, each a [`K3s`].
+pub const SERVER: &str = "k3s-server";
+/// The kind of agents, each a [`K3s`].
+pub const AGENT: &str = "k3s-agent";
 
 /// One server or agent of a cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -163,6 +166,28 @@ impl K3sSettings {
         let address = if self.private_network { &machine.private_ipv4 } else { &machine.ipv4 };
         address.as_deref()
     }
+}
+
+/// The kind of what k3s is on a machine.
+pub fn kind_of(role: K3sRole) -> &'static str {
+    match role {
+        K3sRole::Server => SERVER,
+        K3sRole::Agent => AGENT,
+    }
+}
+
+/// Whether records of this kind are k3s on a machine.
+pub fn is_k3s(kind: &str) -> bool {
+    matches!(kind, SERVER | AGENT)
+}
+
+/// `node-1` for the first server, `agent-1` for the first agent.
+pub fn node_name(role: K3sRole, index: usize) -> String {
+    let word = match role {
+        K3sRole::Server => "node",
+        K3sRole::Agent => "agent",
+    };
+    format!("{word}-{}", index + 1)
 }
 
 fn server() -> K3sRole {

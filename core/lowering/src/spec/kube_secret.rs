@@ -7,6 +7,10 @@ use serde_json::Value;
 
 use super::Deferred;
 
+/// How the names of secrets begin that come with manifests. The value's keyed digest follows: such a name never stands
+/// for another value.
+pub const OF_MANIFESTS: &str = "manifest.";
+
 /// One Secret of a cluster. Holds the names of secrets, never their values.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct KubeSecret {

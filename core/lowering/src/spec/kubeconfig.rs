@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Deferred;
 
+/// The kind of [`Kubeconfig`].
+pub const KUBECONFIG: &str = "kubeconfig";
+
 /// A kubeconfig that is copied from a server and kept as a secret.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Kubeconfig {

@@ -2,6 +2,9 @@
 
 use serde::Serialize;
 
+/// A plugin's kind, each a [`Network`].
+pub const NETWORK: &str = "network";
+
 /// A private network that machines are put into.
 #[derive(Clone, Debug, Serialize)]
 pub struct Network {

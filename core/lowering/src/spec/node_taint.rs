@@ -1,9 +1,16 @@
 //! `node-taint`: taints of a node.
 
+use std::collections::BTreeSet;
+
 use honey_config::schema::Taint;
 use serde::{Deserialize, Serialize};
 
 use super::Deferred;
+
+use crate::{Lowering, cluster::kubeconfig_output, own};
+
+/// The kind of [`NodeTaint`].
+pub const NODE_TAINT: &str = "node-taint";
 
 /// Taints of one node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -14,4 +21,45 @@ pub struct NodeTaint {
     pub node: Deferred<String>,
     /// Sorted, each once.
     pub taints: Vec<Taint>,
+}
+
+impl Lowering<'_> {
+    /// Agents come with their taints; this is for those that are there when they change.
+    pub(super) fn node_taints(&mut self) {
+        let (instance, origin) = (self.input.instance, "cluster.agent.taints");
+        let taints: BTreeSet<_> = self.input.config.cluster.agent.taints.iter().cloned().collect();
+        if taints.is_empty() {
+            return;
+        }
+        for node in self.nodes.iter().filter(|node| !node.is_server()) {
+            let desired = NodeTaint {
+                kubeconfig: kubeconfig_output(instance),
+                node: Deferred::output(&node.k3s(instance), "/node_name"),
+                taints: taints.iter().cloned().collect(),
+            };
+            if let Some(address) = self.address(&[NODE_TAINT, &node.name], origin) {
+                self.add(own(address, NODE_TAINT, &desired, origin));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::NodeTaint;
+
+    #[test]
+    fn what_states_hold_is_read_whole() {
+        let held = json!({
+            "kubeconfig": { "$ref": "north/kubeconfig/admin#/secret" },
+            "node": { "$ref": "north/k3s-agent/agent-1#/node_name" },
+            "taints": [
+                { "effect": "NoSchedule", "key": "dedicated", "value": "batch" },
+                { "effect": "PreferNoSchedule", "key": "slow" },
+            ],
+        });
+        assert_eq!(json!(serde_json::from_value::<NodeTaint>(held.clone()).unwrap()), held);
+    }
 }

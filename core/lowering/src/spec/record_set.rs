@@ -4,6 +4,9 @@ use serde::Serialize;
 
 use super::Deferred;
 
+/// A plugin's kind, each a [`RecordSet`].
+pub const RECORD_SET: &str = "record-set";
+
 /// One set of records at a DNS vendor.
 #[derive(Clone, Debug, Serialize)]
 pub struct RecordSet {

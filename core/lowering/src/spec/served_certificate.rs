@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Deferred;
 
+/// The kind of [`ServedCertificate`].
+pub const SERVED_CERTIFICATE: &str = "served-certificate";
+
 /// What [`ServedCertificate::served`] is where that is so.
 pub const EVERYWHERE: &str = "by every server";
 

@@ -2,6 +2,9 @@
 
 use serde::Serialize;
 
+/// A plugin's kind, each an [`SshKey`].
+pub const SSH_KEY: &str = "ssh-key";
+
 /// A public key at a vendor.
 #[derive(Clone, Debug, Serialize)]
 pub struct SshKey {

@@ -2,6 +2,9 @@
 
 use serde::Serialize;
 
+/// A plugin's kind, each a [`ZoneSettings`].
+pub const ZONE_SETTINGS: &str = "zone-settings";
+
 /// The edge takes nothing but valid certificates from servers.
 pub const STRICT: &str = "strict";
 

@@ -1,4 +1,4 @@
-//! ARCHITECTURE.md says which files a new setting of k3s takes. The settings that there are took those.
+//! ARCHITECTURE.md says which files a new kind and a new setting of k3s take. Those that there are took these.
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -48,6 +48,17 @@ fn naming(folder: &Path, what: &str, found: &mut BTreeSet<String>) {
             found.insert(path.strip_prefix(root()).unwrap().to_str().unwrap().to_owned());
         }
     }
+}
+
+#[test]
+fn a_kind_takes_the_files_that_the_page_names() {
+    let page = named_by_page("A kind of the core's own");
+    assert_eq!(page.len(), 4, "its own file and three others: {page:?}");
+    let mut files = BTreeSet::new();
+    for name in ["NodeTaint", "NODE_TAINT", "node_taint"] {
+        naming(&root().join("core"), name, &mut files);
+    }
+    assert_eq!(files, page);
 }
 
 #[test]
