@@ -3,6 +3,7 @@
 
 use serde_json::Value;
 
+use honey_model::kubernetes::has_ended;
 use honey_rules::singleton::is_marked;
 
 /// Marks a pod that a node runs by itself, from a file.
@@ -42,10 +43,6 @@ fn controller(pod: &Value) -> Option<&Value> {
     pod["metadata"]["ownerReferences"].as_array()?.iter().find(|owner| owner["controller"] == true)
 }
 
-fn ended(pod: &Value) -> bool {
-    matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
-}
-
 /// Pods that a node runs and that go with it: of daemon sets, from files, ended ones.
 fn stays(pod: &Value) -> bool {
     pod["metadata"]["annotations"].get(MIRROR).is_some()
@@ -57,16 +54,16 @@ fn stays(pod: &Value) -> bool {
 pub fn sort(pods: &[Value], node: &str, consent: Consent) -> Sorted {
     let mut sorted = Sorted::default();
     for pod in pods.iter().filter(|pod| pod["spec"]["nodeName"] == node && !stays(pod)) {
-        if is_marked(pod) && !ended(pod) {
+        if is_marked(pod) && !has_ended(pod) {
             sorted.singletons.push(pod.clone());
             continue;
         }
         let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
         let scratch = volumes.filter(|volume| volume.get("emptyDir").is_some()).count() > 0;
-        if scratch && !ended(pod) && !consent.delete_emptydir_data {
+        if scratch && !has_ended(pod) && !consent.delete_emptydir_data {
             sorted.refused.push(format!("{} has data in an emptyDir volume", shown(pod)));
         }
-        if controller(pod).is_none() && !ended(pod) && !consent.delete_unmanaged {
+        if controller(pod).is_none() && !has_ended(pod) && !consent.delete_unmanaged {
             sorted.refused.push(format!("{} belongs to nothing that would make it again", shown(pod)));
         }
         sorted.evict.push(pod.clone());

@@ -70,7 +70,7 @@ impl Kind for Kubeconfig {
         let rewritten = kubeconfig::rewrite(&pulled, &reach)?;
         self.0.secrets.put(&secret_name(&desired.secret)?, &rewritten).await?;
         let raw = request.desired.unwrap_or(&Value::Null);
-        found(raw, &desired, &rewritten).map(Some).ok_or_else(malformed)
+        found(raw, &desired, &rewritten).map(Some).ok_or_else(kubeconfig::malformed)
     }
 }
 
@@ -98,15 +98,6 @@ impl Kubeconfig {
         }
         Err(last)
     }
-}
-
-fn malformed() -> Fault {
-    Fault::new(
-        FaultClass::Malformed,
-        codes::KUBECONFIG_MALFORMED,
-        "the server's kubeconfig cannot be understood",
-    )
-    .with_help("look at /etc/rancher/k3s/k3s.yaml on the first server")
 }
 
 /// What is stored, in the shape of the desired value. No key or certificate of a client leaves this function.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use honey_model::{Fault, FaultClass, text::listed};
+use honey_model::{Fault, FaultClass, kubernetes::has_ended, text::listed};
 use honey_ports::{CallContext, cluster::ObjectName};
 use http::Method;
 use serde_json::{Value, json};
@@ -76,7 +76,7 @@ fn users<'a>(pods: &'a [Value], claim: &str) -> Vec<&'a Value> {
 
 /// What keeps a claim for as long as nobody does anything; none where no pod has it.
 fn in_use(claim: &ObjectName, pods: &[Value]) -> Option<Fault> {
-    let works = |pod: &&Value| !matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
+    let works = |pod: &&Value| !has_ended(pod);
     let (working, ended): (Vec<&Value>, Vec<&Value>) = users(pods, &claim.name).into_iter().partition(works);
     let names = |pods: &[&Value]| {
         let names = pods.iter().filter_map(|pod| pod["metadata"]["name"].as_str().map(fault::shown));

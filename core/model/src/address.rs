@@ -78,6 +78,12 @@ impl Address {
     pub fn name(&self) -> &str {
         self.0.rsplit('/').next().unwrap_or_default()
     }
+
+    /// The kind of a cluster's object, as in `INSTANCE/kube/NAMESPACE/KIND/NAME`; none for anything else.
+    pub fn object_kind(&self) -> Option<&str> {
+        let mut parts = self.0.split('/').skip(1);
+        if parts.next() == Some("kube") { parts.nth(1) } else { None }
+    }
 }
 
 impl fmt::Display for Address {

@@ -155,6 +155,11 @@ pub fn namespaced(group: &str, kind: &str) -> Option<bool> {
     is_own_group(group).then(|| !CLUSTER_SCOPED.contains(&(group, kind)))
 }
 
+/// Whether a pod has ended for good, well or badly: none of its containers runs, or will again.
+pub fn has_ended(pod: &Value) -> bool {
+    matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
+}
+
 /// Whether an owner of fields, as `managedFields` has them, is a tool that writes at somebody's word and looks after nothing
 /// afterwards.
 pub fn is_by_hand(owner: &Value) -> bool {

@@ -32,7 +32,8 @@ pub struct Reach<'a> {
     pub tunnel: &'a [HostTarget],
 }
 
-fn malformed() -> Fault {
+/// The fault for a kubeconfig that lacks what k3s writes into every one, or is no YAML.
+pub fn malformed() -> Fault {
     Fault::new(
         FaultClass::Malformed,
         codes::KUBECONFIG_MALFORMED,

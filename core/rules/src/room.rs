@@ -2,6 +2,7 @@
 //!
 //! As for the scheduler, what pods use does not count. Of the rules about a pod's place it knows selectors and taints.
 
+use honey_model::kubernetes::has_ended;
 use serde_json::Value;
 
 use crate::{
@@ -57,7 +58,6 @@ fn left(node: &Value, pods: &[Value]) -> Option<Amounts> {
     for (left, name) in left.iter_mut().zip(COUNTED) {
         *left = amount(&node["status"]["allocatable"][name])?;
     }
-    let has_ended = |pod: &Value| matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
     let on_it = pods.iter().filter(|pod| pod["spec"]["nodeName"] == node["metadata"]["name"]);
     for pod in on_it.filter(|pod| !has_ended(pod)) {
         left.iter_mut()

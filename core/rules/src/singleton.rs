@@ -2,7 +2,10 @@
 //! is marked, whether it runs, and how it is stopped. A Job is not stopped: it ends by itself, and goes the way of all that
 //! only the active instance has. Pure.
 
-use honey_model::{kubernetes::KUBE_OBJECT, revision::is_job};
+use honey_model::{
+    kubernetes::{KUBE_OBJECT, has_ended},
+    revision::is_job,
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -219,7 +222,7 @@ pub fn as_wanted(mut object: Value, wanted: &Value) -> Value {
 /// Whether a pod of a singleton still works, or may. One that has ended may stay for ever: its `Job` keeps it, and no
 /// Deployment takes away what was evicted.
 pub fn is_left(pod: &Value) -> bool {
-    !matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
+    !has_ended(pod)
 }
 
 /// Why marked objects cannot be singletons, one sentence each.

@@ -189,10 +189,8 @@ pub(crate) async fn silent(
 /// Whether a node may still run a workload, by the pods of it that the API knows, those that are ending included. Once one of
 /// them has run, it ran where they are; else an earlier one may be left anywhere.
 fn may_be_left_on(node: &str, there: &[Value]) -> bool {
-    let is_in = |pod: &Value, phase: &str| pod["status"]["phase"] == phase;
-    let has_ended = |pod: &Value| is_in(pod, "Succeeded") || is_in(pod, "Failed");
-    let is_here = |pod: &Value| pod["spec"]["nodeName"] == node && !has_ended(pod);
-    there.iter().any(is_here) || !there.iter().any(|pod| is_in(pod, "Running"))
+    let is_here = |pod: &Value| pod["spec"]["nodeName"] == node && is_left(pod);
+    there.iter().any(is_here) || !there.iter().any(|pod| pod["status"]["phase"] == "Running")
 }
 
 /// None where it was adopted without machines of its own: the API's word is all there is.

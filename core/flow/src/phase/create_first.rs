@@ -55,7 +55,7 @@ pub(crate) fn order(
     });
     let names = wanted(desired, |one| is_name(&one.address, &one.kind));
     let objects = wanted(desired, |one| one.address.scope() == instance && one.kind == KUBE_OBJECT);
-    let is_used = |address: &Address| kind_of(address).map(|kind| USED.contains(&kind));
+    let is_used = |address: &Address| address.object_kind().map(|kind| USED.contains(&kind));
     let used = gone(state, desired, |address, _| {
         address.scope() == instance && is_used(address) == Some(true) && !first.contains(address)
     });
@@ -93,12 +93,6 @@ fn gone(state: &State, desired: &Desired, is_meant: impl Fn(&Address, &Record) -
 
 fn wanted(desired: &Desired, is_meant: impl Fn(&Resource) -> bool) -> Vec<Address> {
     desired.resources.values().filter(|one| is_meant(one)).map(|one| one.address.clone()).collect()
-}
-
-/// The kind of an object of a cluster, by its address; none for other things.
-fn kind_of(address: &Address) -> Option<&str> {
-    let mut parts = address.as_str().split('/').skip(1);
-    if parts.next() == Some("kube") { parts.nth(1) } else { None }
 }
 
 fn is_name(address: &Address, kind: &str) -> bool {

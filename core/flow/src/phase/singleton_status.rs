@@ -13,7 +13,7 @@ use honey_ports::{
 };
 use honey_rules::{
     node::condition,
-    singleton::{can_be, is_called, is_marked_anywhere, may_be_two, runs},
+    singleton::{can_be, is_called, is_left, is_marked_anywhere, may_be_two, runs},
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -151,7 +151,7 @@ async fn one(
             };
             (u64::from(live["spec"]["suspend"] != true), objects.values().filter(own).map(active).sum())
         }
-        ("Pod", live) => (0, u64::from(live.is_some_and(is_there))),
+        ("Pod", live) => (0, u64::from(live.is_some_and(is_left))),
         ("Job", live) => (live.map_or(0, active), live.map_or(0, active)),
         (_, live) => {
             // Pods can outlive the workload that made them.
@@ -160,7 +160,7 @@ async fn one(
             if live.is_some() && ready == 0 {
                 readiness = cluster.readiness(context, &name).await?;
             }
-            (live.map_or(0, wanted), count(pods.iter().filter(|pod| is_there(pod))))
+            (live.map_or(0, wanted), count(pods.iter().filter(|pod| is_left(pod))))
         }
     };
     if live.is_none() {
@@ -180,11 +180,6 @@ async fn one(
 
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
-}
-
-/// Whether a pod may still work: one that has ended cannot.
-fn is_there(pod: &Value) -> bool {
-    !matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
 }
 
 fn is_ready(pod: &Value) -> bool {

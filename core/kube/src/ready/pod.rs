@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::{condition, failed, is_true, message, progressing};
-use honey_model::text::visible;
+use honey_model::{kubernetes::has_ended, text::visible};
 
 pub(super) fn rule(object: &Value) -> Readiness {
     match object["status"]["phase"].as_str() {
@@ -57,7 +57,7 @@ const LONGEST: Duration = Duration::from_mins(10);
 /// whose node does not answer. `now` is in seconds since 1970.
 pub(crate) fn stalled(object: &Value, now: u64) -> Option<String> {
     let ends = object.pointer("/metadata/deletionTimestamp").is_some();
-    if ends || matches!(object["status"]["phase"].as_str(), Some("Succeeded" | "Failed")) {
+    if ends || has_ended(object) {
         return None;
     }
     let (Readiness::Progressing { message } | Readiness::Failed { message }) = rule(object) else {

@@ -4,7 +4,7 @@ use honey_flow::{
     FlowError, Session,
     phase::servers::{self, Server},
 };
-use honey_model::{Address, Fault};
+use honey_model::{Address, Fault, kubernetes::has_ended};
 use honey_rules::{
     node::{condition, denies},
     quorum::majority,
@@ -101,10 +101,8 @@ fn line(object: &Value, pods: &[Value]) -> Line {
         return Line::default();
     }
     let etcd = object["metadata"]["labels"]["node-role.kubernetes.io/etcd"] == "true";
-    let here = pods.iter().filter(|pod| {
-        pod["spec"]["nodeName"] == object["metadata"]["name"]
-            && !matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
-    });
+    let here =
+        pods.iter().filter(|pod| pod["spec"]["nodeName"] == object["metadata"]["name"] && !has_ended(pod));
     Line {
         name: String::new(),
         address: text(&object["status"]["addresses"][0]["address"]),

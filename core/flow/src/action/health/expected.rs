@@ -58,11 +58,11 @@ pub(super) async fn checks(session: &Session, state: &State, instance: &str) -> 
 }
 
 fn judge(subject: &str, kinds: &[&str], differing: &[&Address], unchanged: &[Address]) -> Check {
-    let is_meant = |address: &Address| kind(address).is_some_and(|kind| kinds.contains(&kind));
+    let is_meant = |address: &Address| address.object_kind().is_some_and(|kind| kinds.contains(&kind));
     let wrong: Vec<String> = differing
         .iter()
         .filter(|address| is_meant(address))
-        .filter_map(|address| Some(format!("{}/{}", kind(address)?, address.name())))
+        .filter_map(|address| Some(format!("{}/{}", address.object_kind()?, address.name())))
         .collect();
     match unchanged.iter().filter(|address| is_meant(address)).count() {
         _ if !wrong.is_empty() => {
@@ -72,12 +72,6 @@ fn judge(subject: &str, kinds: &[&str], differing: &[&Address], unchanged: &[Add
         0 => Check::undeclared(subject, "the stack has none"),
         count => Check::ok(subject, format!("{count} are as declared")),
     }
-}
-
-/// The kind of a cluster's object: `INSTANCE/kube/NAMESPACE/KIND/NAME`.
-fn kind(address: &Address) -> Option<&str> {
-    let mut parts = address.as_str().split('/').skip(1);
-    if parts.next() == Some("kube") { parts.nth(1) } else { None }
 }
 
 #[cfg(test)]
