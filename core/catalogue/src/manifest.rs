@@ -68,9 +68,9 @@ impl File<'_> {
 
     fn refused(&self, error: &honey_yaml::Error) -> Diagnostic {
         let mut message = error.message.clone();
-        // A key may be told, a value of a Secret not.
-        let is_told = error.first.is_some() || !self.is_secret(error.place.line);
-        if let Some(subject) = error.subject.as_ref().filter(|_| is_told) {
+        // A key may be shown, a value of a Secret not.
+        let may_be_shown = error.first.is_some() || !self.is_secret(error.place.line);
+        if let Some(subject) = error.subject.as_ref().filter(|_| may_be_shown) {
             message.push_str(&format!(": `{}`", visible(subject, 60)));
         }
         if let Some(first) = error.first {

@@ -212,7 +212,7 @@ fn run(left: &Value) -> Option<String> {
 fn may_come(name: &ObjectName, limit: Duration) -> Fault {
     let (kind, workload) = (visible(&name.kind, 100), visible(&name.name, 100));
     let text = format!(
-        "{kind}/{workload} was stopped, and after {} s the cluster's controllers have not looked at that: they may start a pod \
+        "{kind}/{workload} was stopped, and after {} s the cluster's controllers have not observed that: they may start a pod \
          still",
         limit.as_secs()
     );

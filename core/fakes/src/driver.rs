@@ -116,7 +116,7 @@ impl FakeDriver {
     }
 
     /// From now on it finds an object by its id where that is given, and by its marks only where it is not.
-    pub fn looks_by_id(&self) {
+    pub fn finds_by_id(&self) {
         lock(&self.objects).by_id = true;
     }
 

@@ -24,8 +24,8 @@ pub enum FlowError {
     /// What the run is recorded in could not be written, or its lock was lost; what is recorded stands.
     #[error(transparent)]
     Suspended(Fault),
-    /// Everything was done and something still is not as wanted.
-    #[error("verification failed: still not as wanted: {}", addresses(.0))]
+    /// Everything was done and something still differs from the configuration.
+    #[error("verification failed: these still differ from the configuration: {}", addresses(.0))]
     Unverified(Vec<Operation>),
     /// Everything was done, and something does not do what it is there for.
     #[error("everything was done, and {} checks do not hold", .0.len())]

@@ -275,8 +275,8 @@ fn found(
     let mut sysctl = written;
     sysctl.extend(facts.sysctl.iter().filter(is_other).map(|(key, live)| (key.clone(), live.clone())));
     attributes["sysctl"] = json!(sysctl);
-    let is_told = holds(facts, SSHD_PATH, sshd_file(desired));
-    attributes["harden_ssh"] = json!(is_told == desired.harden_ssh);
+    let has_sshd_file = holds(facts, SSHD_PATH, sshd_file(desired));
+    attributes["harden_ssh"] = json!(has_sshd_file == desired.harden_ssh);
     if desired.automatic_upgrades {
         attributes["automatic_upgrades"] = json!(holds(facts, UPGRADES_PATH, AUTOMATIC_UPGRADES));
     }

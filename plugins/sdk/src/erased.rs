@@ -149,7 +149,7 @@ pub(crate) fn still_pending(progress: &Value, after_ms: u32, note: String) -> wi
 }
 
 fn unfit(kind: &str, why: &str) -> Fault {
-    Fault::invalid("plugin::invalid-value", format!("{kind} is not as it should be: {why}"))
+    Fault::invalid("plugin::invalid-value", format!("{kind} is invalid: {why}"))
 }
 
 fn nothing_to_adopt(kind: &str) -> Fault {

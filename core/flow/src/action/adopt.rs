@@ -124,7 +124,7 @@ pub async fn run(session: &Session, adoption: &Adoption) -> Result<(), FlowError
         unfinished::refuse(session.ports.store.as_ref()).await?;
         let mut state = session.state().await?;
         if state.active != adoption.recorded && state.active != adoption.active {
-            let text = "who is active has changed since the cluster was looked at";
+            let text = "who is active has changed since the cluster was read";
             let help = format!("look again: `honey adopt --provider {instance}`");
             return Err(FlowError::refused(
                 Diagnostic::error(codes::PLAN_DOES_NOT_FIT_STATE, text).with_help(help),

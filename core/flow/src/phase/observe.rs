@@ -313,7 +313,7 @@ async fn read_wanted(
         return Err(Fault::new(
             FaultClass::Canceled,
             codes::STOPPED_BY_OPERATOR,
-            "stopped before this was looked at",
+            "stopped before this was read",
         ));
     }
     let driver = session.driver(&wanted.driver).ok_or_else(|| no_driver(&wanted.driver))?;

@@ -118,11 +118,11 @@ fn brings(object: &Value, class: &ObjectName) -> bool {
         // A program makes volumes of its own, under new names.
         || (class.kind != VOLUME && may_create(object, group_of(&class.api_version), &resources))
         || (is_of_operator && may_make(object, &class.name))
-        || is_told(object, &class.name)
+        || is_started_for(object, &class.name)
 }
 
 /// Whether a program is started for a class: `--ingress-class=internal`. It may need no object for that.
-fn is_told(object: &Value, class: &str) -> bool {
+fn is_started_for(object: &Value, class: &str) -> bool {
     let mut containers = pod_of(object).into_iter().flat_map(|pod| items(&pod["containers"]));
     containers.any(|container| {
         let words = items(&container["command"]).chain(items(&container["args"])).filter_map(Value::as_str);

@@ -76,7 +76,7 @@ async fn a_failure_for_good_stops_what_needs_it_and_the_rest_is_done() {
 #[tokio::test(start_paused = true)]
 async fn what_an_older_state_knows_by_another_id_is_found_by_its_marks() {
     let (mut world, config) = things();
-    world.driver("metal").looks_by_id();
+    world.driver("metal").finds_by_id();
     apply(&world, &config).await.unwrap();
     let mut state = world.store.state();
     state.resources.get_mut(&Address::new(DISK).unwrap()).unwrap().id = "gone".to_owned();

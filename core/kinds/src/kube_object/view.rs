@@ -129,13 +129,13 @@ fn view_items(
         // An apply moves none of them, whatever others have in between.
         shown.sort_unstable();
     }
-    let look = |index: usize| {
+    let view_of = |index: usize| {
         let item = &wanted[index];
         let there = &live[find(live, item)?];
         let left = find(left, item).map_or(&Value::Null, |index| &left[index]);
         Some(view(item, there, left, &below(owned, |step| is_item(there, step))))
     };
-    let mut seen: Vec<Value> = shown.into_iter().filter_map(look).collect();
+    let mut seen: Vec<Value> = shown.into_iter().filter_map(view_of).collect();
     let goes = |item: &&Value| find(wanted, item).is_none() && find(left, item).is_none();
     seen.extend(live.iter().filter(goes).cloned());
     seen

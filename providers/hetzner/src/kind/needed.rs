@@ -36,8 +36,8 @@ fn regions(desired: &Desired) -> Vec<&str> {
 pub(super) fn check(api: &Api, ctx: Context, desired: &Desired) -> Result<(), Fault> {
     let regions = regions(desired);
     if let Some(id) = &desired.placement_group {
-        let look = || there(api, ctx, &PlacementGroup::OBJECTS, id).map(|_| true);
-        cache::remember(&format!("placement-group {id}"), look)?;
+        let read = || there(api, ctx, &PlacementGroup::OBJECTS, id).map(|_| true);
+        cache::remember(&format!("placement-group {id}"), read)?;
     }
     for (version, id) in [("ipv4", &desired.primary_ipv4), ("ipv6", &desired.primary_ipv6)] {
         let Some(id) = id else { continue };
@@ -51,8 +51,8 @@ pub(super) fn check(api: &Api, ctx: Context, desired: &Desired) -> Result<(), Fa
     }
     let Some(named) = &desired.network else { return Ok(()) };
     let subnets = if named.parse::<u64>().is_ok() {
-        let look = || there(api, ctx, &Network::OBJECTS, named).map(|found| network::subnets(&found));
-        cache::remember(&format!("network {named}"), look)?
+        let read = || there(api, ctx, &Network::OBJECTS, named).map(|found| network::subnets(&found));
+        cache::remember(&format!("network {named}"), read)?
     } else {
         network::subnets(&network::called(api, named)?)
     };

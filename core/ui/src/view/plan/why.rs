@@ -29,7 +29,7 @@ pub fn why(plan: &Plan, desired: &Desired, address: &Address) -> Result<String, 
             }
             text
         }
-        None => format!("{address}: stays as it is; everything that the configuration names is as wanted\n"),
+        None => format!("{address}: stays as it is; everything that the configuration names is up to date\n"),
     };
     if let Some(resource) = resource.filter(|resource| !resource.origin.is_empty()) {
         line(&mut text, "configured at", &resource.origin);
