@@ -17,17 +17,26 @@ use super::{
 
 const GROUP: &str = "admissionregistration.k8s.io";
 
-/// A write that is about to be stored.
+/// Who asks, whatever the credentials. Kubelets ask no policies here.
+const USER: &str = "system:admin";
+
+/// A write that is about to be stored, or a deletion.
 pub(super) struct Write<'a> {
     pub(super) kind: &'a ResourceType,
     pub(super) subresource: Option<&'a str>,
     pub(super) key: &'a Key,
     pub(super) before: Option<&'a Value>,
+    /// The options of a deletion. Its object is null.
+    pub(super) deletion: Option<&'a Value>,
 }
 
 impl Write<'_> {
     fn operation(&self) -> &'static str {
-        if self.before.is_some() { "UPDATE" } else { "CREATE" }
+        match (self.deletion, self.before) {
+            (Some(_), _) => "DELETE",
+            (None, Some(_)) => "UPDATE",
+            (None, None) => "CREATE",
+        }
     }
 
     fn is_matched(&self, rule: &Value) -> bool {
@@ -56,6 +65,7 @@ impl Write<'_> {
         let mut request = json!({
             "operation": self.operation(), "namespace": self.key.namespace, "name": self.key.name,
             "resource": {"group": self.kind.group, "version": self.kind.version, "resource": self.kind.plural},
+            "userInfo": {"username": USER}, "options": self.deletion.cloned().unwrap_or_else(|| json!({})),
         });
         // Left out where there is none.
         if let Some(subresource) = self.subresource {
@@ -96,6 +106,22 @@ pub(super) fn check(policies: &[Value], write: &Write<'_>, object: &Value) -> Re
         }
     }
     Ok(())
+}
+
+/// Asks those that are about something that is not stored as it is sent.
+pub(super) fn ask(state: &State, write: &Write<'_>, object: &Value) -> Result<(), Refusal> {
+    check(&policies(state, write), write, object)
+}
+
+impl State {
+    /// Whether the pod garbage collector may take a pod away: it says that the pod has failed, and then deletes it.
+    pub(super) fn may_collect(&self, key: &Key) -> bool {
+        let (Some(kind), Some(pod)) = (self.find_type("", "v1", "pods"), self.copy(key)) else { return true };
+        let mut failed = pod.clone();
+        failed["status"]["phase"] = json!("Failed");
+        let write = Write { kind, subresource: Some("status"), key, before: Some(&pod), deletion: None };
+        ask(self, &write, &failed).is_ok()
+    }
 }
 
 /// The standard functions, and those for texts that Kubernetes has beside them.

@@ -19,6 +19,7 @@ use super::{
     handle::handle,
     observer::SingletonRun,
     ownership::Writer,
+    request::{ApiResponse, Call},
     serve::{self, Firewall, Front},
     stock,
     store::{Key, NodeState, State, now_text},
@@ -387,12 +388,35 @@ impl SimulatedCluster {
             .map_err(|refusal| refusal.body.to_string())
     }
 
-    /// Deletes an object as an operator would, with the options of a delete call.
+    /// Deletes an object as an operator would, with the options of a delete call. No admission policy is asked.
     pub fn delete(&self, group: &str, plural: &str, namespace: &str, name: &str, options: &Value) {
         let key = Key::new(group, plural, namespace, name);
         let mut state = self.state();
         if state.objects.contains_key(&key) {
             super::delete::mark_deleted(&mut state, &key, options);
+        }
+    }
+
+    /// Answers a request as if it had come over the network. The body of a `PATCH` is a merge patch.
+    ///
+    /// # Errors
+    /// Where the API refuses: its status as JSON.
+    pub fn request(&self, method: &str, path: &str, body: &Value) -> Result<(), String> {
+        let format = if method == "PATCH" { "merge-patch+json" } else { "json" };
+        let call = Call {
+            method: method.to_owned(),
+            path: path.to_owned(),
+            query: BTreeMap::new(),
+            content_type: format!("application/{format}"),
+            accept: String::new(),
+            user_agent: "kubectl".to_owned(),
+            body: body.to_string().into_bytes(),
+            warnings: std::cell::RefCell::default(),
+        };
+        let answer = handle(&mut self.state(), &call);
+        match answer {
+            ApiResponse::Json(400.., status) => Err(status.to_string()),
+            _ => Ok(()),
         }
     }
 

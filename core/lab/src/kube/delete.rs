@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
+    admission::{self, Write},
     body,
     read::{list, selected},
     request::{ApiResponse, Call, Target},
@@ -27,7 +28,14 @@ fn delete_options(call: &Call) -> Value {
     options
 }
 
-/// `DELETE` of one object.
+/// Whether the admission policies let an object be deleted.
+fn admitted(state: &State, target: &Target, key: &Key, options: &Value) -> Result<(), Refusal> {
+    let before = state.objects.get(key).map(|object| &**object);
+    let write = Write { kind: &target.kind, subresource: None, key, before, deletion: Some(options) };
+    admission::ask(state, &write, &Value::Null)
+}
+
+/// `DELETE` of one object, and the end of an eviction.
 pub(super) fn delete(state: &mut State, call: &Call, target: &Target) -> Result<ApiResponse, Refusal> {
     let key = target.key()?;
     let options = delete_options(call);
@@ -35,6 +43,10 @@ pub(super) fn delete(state: &mut State, call: &Call, target: &Target) -> Result<
     let wanted = &options["preconditions"]["uid"];
     if wanted.is_string() && *wanted != object["metadata"]["uid"] {
         return Err(Refusal::another(&target.kind, &key.name, wanted, &object["metadata"]["uid"]));
+    }
+    // Policies are asked about an eviction, and not about its deletion.
+    if target.subresource.is_none() {
+        admitted(state, target, &key, &options)?;
     }
     if !options["dryRun"].is_null() {
         return Ok(ApiResponse::Json(200, object));
@@ -116,6 +128,7 @@ pub(super) fn delete_all(state: &mut State, call: &Call, target: &Target) -> Res
         .collect();
     let answer = list(state, call, target)?;
     for key in keys {
+        admitted(state, target, &key, &options)?;
         mark_deleted(state, &key, &options);
     }
     Ok(answer)

@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{
+    admission::{self, Write},
+    body,
     delete::delete,
     request::{ApiResponse, Call, Target},
     selector,
@@ -13,6 +15,9 @@ use super::{
 /// Answers as the API does: 201, 429 with the budget's needs, or 500 where two budgets cover a pod.
 pub(super) fn evict(state: &mut State, call: &Call, target: &Target) -> Result<ApiResponse, Refusal> {
     let key = target.key()?;
+    let write =
+        Write { kind: &target.kind, subresource: Some("eviction"), key: &key, before: None, deletion: None };
+    admission::ask(state, &write, &body::read(call)?.value)?;
     let pod = state.copy(&key).ok_or_else(|| Refusal::not_found(&target.kind, &key.name))?;
     let leaving = pod["metadata"].get("deletionTimestamp").is_some();
     let waits = matches!(pod["status"]["phase"].as_str(), Some("Pending" | "Succeeded" | "Failed") | None);

@@ -276,13 +276,13 @@ impl State {
         }
     }
 
-    /// A node that is gone takes the pods that were bound to it along.
+    /// A node that is gone takes the pods that were bound to it along, but for those that a policy holds.
     fn node_removed(&mut self, name: &str) {
         self.nodes.remove(name);
         self.power_off(name);
         let bound: Vec<Key> = self
             .list("", "pods", None)
-            .filter(|(_, pod)| pod["spec"]["nodeName"] == json!(name))
+            .filter(|(key, pod)| pod["spec"]["nodeName"] == json!(name) && self.may_collect(key))
             .map(|(key, _)| key.clone())
             .collect();
         for key in &bound {

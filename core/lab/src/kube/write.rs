@@ -140,7 +140,11 @@ pub(super) fn create(state: &mut State, call: &Call, target: &Target) -> Result<
     }
     let (manager, time) = (call.manager(), now_text());
     ownership::book(None, &mut object, &writer(&manager, &time, target));
-    admitted(state, &Write { kind: &target.kind, subresource: None, key: &key, before: None }, &object)?;
+    admitted(
+        state,
+        &Write { kind: &target.kind, subresource: None, key: &key, before: None, deletion: None },
+        &object,
+    )?;
     Ok(ApiResponse::Json(201, state.commit(&target.kind, &key, object, call.dry())?))
 }
 
@@ -201,7 +205,11 @@ fn finish_write(
     let (manager, time) = (call.manager(), now_text());
     ownership::book(Some(before), &mut after, &writer(&manager, &time, target));
     let subresource = target.subresource.as_deref();
-    admitted(state, &Write { kind: &target.kind, subresource, key, before: Some(before) }, &after)?;
+    admitted(
+        state,
+        &Write { kind: &target.kind, subresource, key, before: Some(before), deletion: None },
+        &after,
+    )?;
     let stored = state.commit(&target.kind, key, after, call.dry())?;
     if !call.dry() {
         settle(state, key);
@@ -354,7 +362,7 @@ fn apply(state: &mut State, call: &Call, target: &Target, key: &Key) -> Result<A
     object["metadata"]["name"] = json!(key.name);
     let code = if live.is_some() { 200 } else { 201 };
     let subresource = target.subresource.as_deref();
-    admitted(state, &Write { kind, subresource, key, before: live.as_deref() }, &object)?;
+    admitted(state, &Write { kind, subresource, key, before: live.as_deref(), deletion: None }, &object)?;
     let stored = state.commit(kind, key, object, call.dry())?;
     if !call.dry() {
         settle(state, key);
@@ -402,7 +410,11 @@ pub(super) fn write_as(
     writer: &Writer<'_>,
 ) -> Result<(), Refusal> {
     let before = state.objects.get(key).cloned();
-    admitted(state, &Write { kind, subresource: None, key, before: before.as_deref() }, &object)?;
+    admitted(
+        state,
+        &Write { kind, subresource: None, key, before: before.as_deref(), deletion: None },
+        &object,
+    )?;
     write_unasked(state, kind, key, object, writer)
 }
 
