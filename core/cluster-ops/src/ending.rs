@@ -15,7 +15,7 @@ use honey_rules::{
 };
 use serde_json::Value;
 
-use crate::fenced;
+use crate::{fenced, pods::removal_by_hand};
 
 /// How long pods may take to go, and longer where their own manifest gives them more.
 const LIMIT: Duration = Duration::from_mins(10);
@@ -233,10 +233,8 @@ fn still_there(places: &str, first: &Value, limit: Duration) -> Fault {
             word("namespace")
         ),
         None => format!(
-            "a finalizer or a node that does not answer holds it; once you are sure that its node is off: \
-             `kubectl delete pod {} --namespace {} --force`",
-            word("name"),
-            word("namespace")
+            "a finalizer or a node that does not answer holds it; once you are sure that its node is off: {}",
+            removal_by_hand(first)
         ),
     };
     Fault::new(FaultClass::Timeout, codes::PODS_NOT_GONE, text).with_help(help)

@@ -1,11 +1,12 @@
 //! A cluster's API and its nodes.
 
+use honey_model::{Fault, FaultClass};
 use honey_ports::{
     CallContext,
     cluster::{Cluster, ObjectName},
 };
 use honey_reach::connect::Machine;
-use honey_rules::node::condition;
+use honey_rules::{node::condition, singleton::is_held};
 use serde_json::Value;
 
 /// A cluster's API, with how it is called.
@@ -25,6 +26,49 @@ pub fn node_object(name: &str) -> ObjectName {
         namespace: None,
         name: name.to_owned(),
     }
+}
+
+/// Takes a node out of its cluster, with the pods of singletons that are bound to it: the guard lets no garbage collector
+/// do that. Only where nothing runs there any more, or its machine is given up. Gone already counts as done.
+///
+/// # Errors
+/// Where the cluster does not answer, or the node does not go.
+pub async fn remove_node(api: Api<'_>, name: &str) -> Result<(), Fault> {
+    // Pods first: a run that is killed finds the node again, and would not find them without it.
+    if !held_on(api, name).await?.is_empty() {
+        // It may look Ready still, and get their successors.
+        match api.cluster.cordon(api.context, name, true).await {
+            Err(fault) if fault.class != FaultClass::NotFound => return Err(fault),
+            _ => forget_on(api, name).await?,
+        }
+    }
+    api.cluster.delete(api.context, &node_object(name)).await?;
+    forget_left_by(api, name).await
+}
+
+/// Takes the pods of singletons off the API that are bound to a node which was deleted. Only where its machine runs nothing any
+/// more. Nothing is done where there is a node of this name.
+///
+/// # Errors
+/// Where the cluster does not answer.
+pub async fn forget_left_by(api: Api<'_>, name: &str) -> Result<(), Fault> {
+    if api.cluster.get(api.context, &node_object(name)).await?.is_some() {
+        return Ok(());
+    }
+    forget_on(api, name).await
+}
+
+async fn forget_on(api: Api<'_>, node: &str) -> Result<(), Fault> {
+    for pod in held_on(api, node).await? {
+        api.cluster.forget_pod(api.context, &pod).await?;
+    }
+    Ok(())
+}
+
+async fn held_on(api: Api<'_>, node: &str) -> Result<Vec<Value>, Fault> {
+    let mut pods = api.cluster.list(api.context, "v1", "Pod", None, "").await?;
+    pods.retain(|pod| is_held(pod) && pod["spec"]["nodeName"] == node);
+    Ok(pods)
 }
 
 /// Whether a node is a machine's: by any of its addresses.

@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use honey_model::kubernetes::has_ended;
+use honey_ports::cluster::ENDED;
 use honey_rules::singleton::is_marked;
 
 /// Marks a pod that a node runs by itself, from a file.
@@ -33,6 +34,13 @@ pub struct Sorted {
 pub fn shown(pod: &Value) -> String {
     let text = |field: &str| pod["metadata"][field].as_str().unwrap_or("?");
     honey_model::text::visible(&format!("{}/{}", text("namespace"), text("name")), 300)
+}
+
+/// The commands by which an operator takes a singleton's pod off the API, past the guard.
+pub fn removal_by_hand(pod: &Value) -> String {
+    let word = |field: &str| honey_model::text::visible(pod["metadata"][field].as_str().unwrap_or("?"), 100);
+    let pod = format!("pod {} --namespace {}", word("name"), word("namespace"));
+    format!("`kubectl annotate {pod} {ENDED}=true`, then `kubectl delete {pod} --force`")
 }
 
 pub(crate) fn uid(pod: &Value) -> &str {

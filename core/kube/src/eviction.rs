@@ -5,7 +5,10 @@
 //! that the API does not read, so that the uid would not be checked.
 
 use honey_model::{Fault, FaultClass, codes, text::visible};
-use honey_ports::{CallContext, cluster::Eviction};
+use honey_ports::{
+    CallContext,
+    cluster::{ENDED, Eviction},
+};
 use http::Method;
 use serde_json::{Value, json};
 
@@ -97,9 +100,29 @@ fn why(refusal: &Refusal) -> String {
     visible(&message, MESSAGE_LIMIT)
 }
 
-/// Deletes without a grace period. Gone already counts as done.
+/// Deletes without a grace period. Gone already counts as done. Only a pod that the guard holds is changed before: a change
+/// needs webhooks that may not run.
 pub(crate) async fn forget(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
-    delete(access, context, pod, Some(0)).await
+    match delete(access, context, pod, Some(0)).await {
+        Err(refused) if refused.code == fault::GUARDED => {
+            say_ended(access, context, pod).await?;
+            delete(access, context, pod, Some(0)).await
+        }
+        other => other,
+    }
+}
+
+/// Says of this pod, and of no other one of its name, that its containers have ended.
+async fn say_ended(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
+    let seen = PodIdentity::of(pod)?;
+    let patch = json!({"metadata": {"uid": seen.uid, "annotations": {(ENDED): "true"}}});
+    let path = seen.path();
+    let what = format!("cannot mark {} as ended", seen.shown());
+    let call = Call::send(what, Method::PATCH, &path, "application/merge-patch+json", &patch);
+    match access.json(context, &call).await {
+        Err(refusal) if !matches!(refusal.status(), Some(404 | 409)) => Err(refusal.fault),
+        _ => Ok(()),
+    }
 }
 
 /// Deletes this pod and no other one of its name, with its own grace period or another one. Gone already counts as

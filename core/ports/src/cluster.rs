@@ -116,6 +116,10 @@ pub const UNREACHABLE: &str = codes::API_UNREACHABLE;
 /// The name of the admission policy by which a cluster refuses a second singleton.
 pub const GUARD: &str = "honey-singletons";
 
+/// The annotation of a pod by which somebody says, with `true`, that its containers have ended: the guard lets it be removed
+/// at once.
+pub const ENDED: &str = "honey.dev/ended";
+
 /// The code of the fault that says: the cluster's guard refuses to start this.
 pub const GUARDED: &str = codes::GUARD_REFUSES;
 
@@ -314,7 +318,7 @@ pub trait Cluster: Send + Sync {
     /// Where the API does not decide. What a budget forbids is [`Eviction::Blocked`] and no fault.
     async fn evict(&self, context: &CallContext, pod: &Value) -> Result<Eviction, Fault>;
     /// Takes a pod, as it was seen, off the API at once, without waiting for its node. Only where nothing of it can
-    /// run any more. Gone already counts as done.
+    /// run any more: a guard that refuses is told so, by [`ENDED`]. Gone already counts as done.
     ///
     /// # Errors
     /// Where the API does not remove it.

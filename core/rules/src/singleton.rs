@@ -16,6 +16,9 @@ use crate::{
 /// Marks a workload that only the active instance may run.
 pub(crate) const MARK: &str = "honey.dev/singleton";
 
+/// The label by which the pods of one singleton keep away from each other. Those of a schedule have no other mark.
+pub(crate) const LABEL: &str = "honey.dev/runs-once";
+
 /// Whether the object is marked as a singleton, a pod as well as a workload.
 pub fn is_marked(object: &Value) -> bool {
     let mark = &object["metadata"]["annotations"][MARK];
@@ -106,6 +109,7 @@ pub fn never_two(object: &mut Value, release: &str) {
         if let Some(template) = object.pointer_mut("/spec/jobTemplate/spec/template") {
             // A Deployment beside it may have the same name.
             one_pod_after_another(template, &format!("{kind}.{name}"));
+            never_at_once(template);
         }
     }
     if kind == "Deployment" {
@@ -127,10 +131,20 @@ pub fn never_two(object: &mut Value, release: &str) {
         && let Some(template) = object.pointer_mut("/spec/template")
     {
         mark(template);
+        never_at_once(template);
         // Said, it is honey's: an apply takes back what somebody scales.
         if object["spec"]["replicas"].is_null() {
             object["spec"]["replicas"] = json!(1);
         }
+    }
+}
+
+/// Without a grace period every deletion of a pod is one by force: the API does not wait for its kubelet.
+fn never_at_once(template: &mut Value) {
+    if let Some(grace) = template.pointer_mut("/spec/terminationGracePeriodSeconds")
+        && grace.as_u64() == Some(0)
+    {
+        *grace = json!(1);
     }
 }
 
@@ -168,7 +182,6 @@ fn stay_on_lost_nodes(pod: &mut Value) {
 /// replaces its last run, and it knows nothing of runs that somebody made from it by hand. The next pod finds no node as long:
 /// the scheduler counts pods that are ending. By a label of its own, because other workloads may share the rest.
 fn one_pod_after_another(template: &mut Value, name: &str) {
-    const LABEL: &str = "honey.dev/runs-once";
     /// What all nodes have in common.
     const EVERYWHERE: &str = "kubernetes.io/os";
     /// The longest value of a label.
@@ -225,6 +238,11 @@ pub fn is_left(pod: &Value) -> bool {
     !has_ended(pod)
 }
 
+/// Whether the guard keeps a pod on the API until its kubelet, or somebody who knows, says that it has ended.
+pub fn is_held(pod: &Value) -> bool {
+    (is_marked(pod) || !pod["metadata"]["labels"][LABEL].is_null()) && is_left(pod)
+}
+
 /// Why marked objects cannot be singletons, one sentence each.
 pub fn refusals<'a>(objects: impl IntoIterator<Item = &'a Value> + Clone) -> Vec<String> {
     let marked = objects.clone().into_iter().filter(|object| is_marked(object));
@@ -279,7 +297,8 @@ fn shown(object: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::{
-        is_called, is_left, is_marked, is_moved, is_single_job, never_two, refusals, runs, start, stop,
+        is_called, is_held, is_left, is_marked, is_moved, is_single_job, never_two, refusals, runs, start,
+        stop,
     };
     use serde_json::{Value, json};
 
@@ -327,6 +346,28 @@ mod tests {
         let mut set = marked("StatefulSet", json!({"replicas": 1}));
         never_two(&mut set, RELEASE);
         assert_eq!(set["spec"], json!({"replicas": 1}), "it never starts the new one early");
+    }
+
+    #[test]
+    fn no_pod_goes_without_a_grace_period() {
+        for (said, wanted) in [(0, 1), (5, 5)] {
+            let template = json!({"spec": {"terminationGracePeriodSeconds": said}});
+            for (kind, spec, place) in [
+                ("Deployment", json!({"template": template}), "/spec/template"),
+                ("StatefulSet", json!({"template": template}), "/spec/template"),
+                (
+                    "CronJob",
+                    json!({"jobTemplate": {"spec": {"template": template}}}),
+                    "/spec/jobTemplate/spec/template",
+                ),
+            ] {
+                let mut object = marked(kind, spec);
+                never_two(&mut object, RELEASE);
+                let pod = object.pointer(place).unwrap();
+                assert_eq!(pod["spec"]["terminationGracePeriodSeconds"], wanted, "{kind}");
+                assert!(is_held(pod), "{kind}");
+            }
+        }
     }
 
     #[test]

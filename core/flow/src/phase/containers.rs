@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use honey_cluster_ops::pods::removal_by_hand;
 use honey_lowering::kubeconfig_address;
 use honey_model::{Fault, FaultClass, codes, text::visible};
 use honey_ports::{
@@ -135,12 +136,7 @@ fn by_hand(fault: Fault, pod: &Value) -> Fault {
     if fault.code != codes::CONTAINERS_MAY_RUN {
         return fault;
     }
-    let word = |field: &str| visible(pod["metadata"][field].as_str().unwrap_or("?"), 100);
-    fault.with_next(format!(
-        "or, once you are sure that its machine is off: `kubectl delete pod {} --namespace {} --force`",
-        word("name"),
-        word("namespace")
-    ))
+    fault.with_next(format!("or, once you are sure that its machine is off: {}", removal_by_hand(pod)))
 }
 
 /// Machines of which [`gone`] could not tell later: their nodes are not Ready, they do not answer, and no vendor says that they

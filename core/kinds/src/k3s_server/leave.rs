@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use honey_cluster_ops::node::{Api, is_node_of, node_object, node_of};
+use honey_cluster_ops::node::{Api, forget_left_by, is_node_of, node_of, remove_node};
 use honey_lowering::spec;
 use honey_model::{Fault, FaultClass, codes};
 use honey_ports::{
@@ -44,7 +44,12 @@ pub(super) async fn leave(
     let api = Api { cluster: cluster.as_ref(), context };
     let nodes = cluster.list(context, "v1", "Node", None, "").await?;
     let Some(node) = prior.machine.known().and_then(|machine| node_of(&nodes, machine)) else {
-        return Ok(());
+        // Somebody may have deleted it under a singleton, whose pod would stay for ever.
+        let is_deleted = |name: &String| nodes.iter().all(|node| node["metadata"]["name"] != *name);
+        return match recorded_name(connections, context).await?.filter(is_deleted) {
+            Some(name) => nothing_single_runs(api, &name).await,
+            None => Ok(()),
+        };
     };
     let Some(name) = node["metadata"]["name"].as_str() else { return Ok(()) };
     let works = condition(node, "Ready");
@@ -55,7 +60,14 @@ pub(super) async fn leave(
         nothing_single_runs(api, name).await?;
     }
     // k3s takes the etcd member out before it lets the node go.
-    cluster.delete(context, &node_object(name)).await
+    remove_node(api, name).await
+}
+
+/// What the node of this place was called last.
+async fn recorded_name(connections: &Connections, context: &CallContext) -> Result<Option<String>, Fault> {
+    let state = connections.store.load().await?;
+    let record = state.as_ref().and_then(|state| state.resources.get(&context.address));
+    Ok(record.and_then(|record| record.outputs["node_name"].as_str()).map(str::to_owned))
 }
 
 /// Before a machine joins that is not in yet: takes out the node that its place had before, whose machine is gone or dead, or got
@@ -77,17 +89,20 @@ pub(super) async fn clear_place(
         return Ok(());
     }
     let configured = Machine { ipv4: Some(own.k3s.node_ip.clone()), ..Machine::default() };
-    let state = connections.store.load().await?;
-    let record = state.as_ref().and_then(|state| state.resources.get(&context.address));
-    let Some(name) = record.and_then(|record| record.outputs["node_name"].as_str()) else { return Ok(()) };
+    let Some(name) = recorded_name(connections, context).await? else { return Ok(()) };
+    let name = name.as_str();
     // Where nobody can look, k3s says what is in its way.
     let Ok(Some((cluster, _tunnel))) = access::through(connections, context, through).await else {
         return Ok(());
     };
+    let api = Api { cluster: cluster.as_ref(), context };
     let mut waiting = Waiting::new(context, MISSED_LIMIT, shown(&context.address));
     loop {
         let nodes = cluster.list(context, "v1", "Node", None, "").await?;
-        let Some(node) = nodes.iter().find(|node| node["metadata"]["name"] == name) else { return Ok(()) };
+        let Some(node) = nodes.iter().find(|node| node["metadata"]["name"] == name) else {
+            // Somebody deleted it. What was bound to it has ended where a new machine has come in the place of that one.
+            return if has_begun || desired.machine_stays { Ok(()) } else { forget_left_by(api, name).await };
+        };
         let is_here = desired.machine.known().is_some_and(|machine| is_node_of(node, machine));
         // What it has begun here may be that node, unless that one was on the disk before.
         if has_begun && (is_here || is_node_of(node, &configured)) && !is_of_another_disk(node, own) {
@@ -99,9 +114,7 @@ pub(super) async fn clear_place(
         if is_ready && (has_begun || may_go_on) {
             return Ok(());
         }
-        if may_go_on
-            && let Err(fault) = nothing_single_runs(Api { cluster: cluster.as_ref(), context }, name).await
-        {
+        if may_go_on && let Err(fault) = nothing_single_runs(api, name).await {
             // Under another name k3s lets it in beside that node.
             return if own.hostname.eq_ignore_ascii_case(name) { Err(fault) } else { Ok(()) };
         }
@@ -114,7 +127,7 @@ pub(super) async fn clear_place(
     let message =
         format!("{}: the node of the machine before it leaves the cluster", shown(&context.address));
     context.progress.tell(Event::Notice { message });
-    cluster.delete(context, &node_object(name)).await
+    remove_node(api, name).await
 }
 
 /// Whether the kubelet of a node ran on another system than a host has now.

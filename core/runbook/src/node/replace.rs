@@ -6,7 +6,7 @@
 //! its joining are a plan like any other: [`honey_flow::action::plan`] with
 //! `replace` in its options.
 
-use honey_cluster_ops::node::node_object;
+use honey_cluster_ops::node::{forget_left_by, remove_node};
 use honey_engine::RunKind;
 use honey_flow::{
     FlowError, Session,
@@ -249,7 +249,9 @@ async fn perform(
         .step(NodeStep::RemoveNode, async {
             if let Some(name) = name {
                 // k3s takes the etcd member out before it lets the node go.
-                nodes.cluster.delete(&nodes.context, &node_object(&name)).await?;
+                remove_node(nodes.api(), &name).await?;
+            } else if let Some(name) = recorded_name(session, &instance, &server.name).await? {
+                forget_left_by(nodes.api(), &name).await?;
             }
             Ok(json!(is_another_named))
         })
@@ -266,6 +268,15 @@ async fn perform(
         .await?;
     work.start_singletons().await?;
     Ok((fenced.as_str().unwrap_or_default().to_owned(), is_another_named))
+}
+
+/// What the node of a server was called, before somebody deleted it.
+async fn recorded_name(session: &Session, instance: &str, node: &str) -> Result<Option<String>, Fault> {
+    let state = session.state().await?;
+    let own = state.resources.iter().find(|(address, record)| {
+        is_k3s(&record.kind) && address.scope() == instance && address.name() == node
+    });
+    Ok(own.and_then(|(_, record)| record.outputs["node_name"].as_str()).map(str::to_owned))
 }
 
 /// Forgets what is recorded of a machine that is out and stays its owner's.

@@ -29,6 +29,8 @@ async fn a_dead_server_is_switched_off_before_its_worker_comes_back_elsewhere() 
     assert_eq!(removed.singletons, ["Deployment/worker"]);
     assert_eq!(removed.replace, Some(Address::of(&["north", "machine", &node])));
     assert!(north.object(&named("Node", &node)).is_none());
+    let forgotten = shop.world.script.objects("cluster north", "forget-pod");
+    assert_eq!(forgotten.len(), 1, "the guard lets no garbage collector take the worker's pod");
     assert_eq!(north.pods(&Shop::worker()), 1);
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
 }

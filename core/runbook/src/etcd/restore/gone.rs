@@ -1,7 +1,7 @@
 //! What a snapshot has that went since. Of machines that left the cluster, or were exchanged: nodes that would never be Ready, and
 //! passwords by which k3s refuses another machine of the same name. Of the stack: objects that an apply had deleted.
 
-use honey_cluster_ops::node::{Api, is_node_of, node_object};
+use honey_cluster_ops::node::{Api, is_node_of, remove_node};
 use honey_flow::phase::{returned::remember, servers::Server};
 use honey_lowering::kubeconfig_secret;
 use honey_model::Fault;
@@ -47,7 +47,7 @@ async fn remove_nodes(api: Api<'_>, kept: &[&Server], given_up: &[&Server]) -> R
         let was_server = node["metadata"]["labels"]["node-role.kubernetes.io/etcd"] == "true";
         let is_gone = was_server || is_one_of(given_up) || name.starts_with(&agents);
         if is_gone && !is_one_of(kept) {
-            api.cluster.delete(api.context, &node_object(name)).await?;
+            remove_node(api, name).await?;
         }
     }
     Ok(())
