@@ -3,16 +3,30 @@
 //! Where the cluster's instance is the active one, a singleton may have one replica; on every other cluster none. So
 //! `kubectl scale`, an autoscaler, another honey and a request that comes late start nothing. What runs already may be
 //! changed otherwise: only more than before is refused. Nobody makes a copy of a singleton's pod that no controller
-//! looks after, on any cluster: nothing would stop it. Pure.
+//! looks after, on any cluster: nothing would stop it.
+//!
+//! Nor does anybody but its kubelet end a singleton's pod on the API while its containers may live, unless the pod says that
+//! they have ended ([`ENDED`]): the successor would start beside them. There are three ways to do so:
+//!
+//! * A `DELETE` without a grace period. It has no `object`, and its options are those that the API server has completed.
+//! * A phase that says that it is over. The pod garbage collector writes that before it deletes a pod whose node was deleted
+//!   or is out of service, and that alone brings the successor.
+//! * An eviction without a grace period. Its deletion passes no admission, and the request has only the name of the pod.
+//!
+//! Pure.
 //!
 //! `ValidatingAdmissionPolicy` is part of Kubernetes since 1.30.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use honey_ports::cluster::GUARD;
+use honey_ports::cluster::{ENDED, GUARD};
 use serde_json::{Value, json};
 
-use crate::{object::namespace, release};
+use crate::{
+    object::namespace,
+    release,
+    singleton::{LABEL, MARK},
+};
 
 /// The API that the objects belong to.
 const API: &str = "admissionregistration.k8s.io/v1";
@@ -29,6 +43,13 @@ pub fn is_known_to(version: &str) -> bool {
 /// The policy and its binding. `open` on the active instance.
 pub fn objects<'a>(singletons: impl IntoIterator<Item = &'a Value>, open: bool) -> [Value; 2] {
     let singletons: Vec<&Value> = singletons.into_iter().collect();
+    let starts =
+        VALIDATIONS.map(|expression| (format!("!variables.singleton || {expression}"), MESSAGE.to_owned()));
+    let validations: Vec<Value> = starts
+        .into_iter()
+        .chain(endings())
+        .map(|(expression, message)| json!({ "expression": expression, "message": message }))
+        .collect();
     let policy = json!({
         "apiVersion": API, "kind": "ValidatingAdmissionPolicy",
         "metadata": { "name": GUARD },
@@ -39,15 +60,14 @@ pub fn objects<'a>(singletons: impl IntoIterator<Item = &'a Value>, open: bool) 
                 rule("apps", &["UPDATE"], &["deployments/scale", "statefulsets/scale", "replicasets/scale"]),
                 rule("", &["CREATE", "UPDATE"], &["replicationcontrollers"]),
                 rule("", &["UPDATE"], &["replicationcontrollers/scale"]),
-                rule("", &["CREATE"], &["pods"]),
+                rule("", &["CREATE", "DELETE"], &["pods"]),
+                rule("", &["UPDATE"], &["pods/status"]),
+                rule("", &["CREATE"], &["pods/eviction"]),
                 rule("batch", &["CREATE", "UPDATE"], &["cronjobs"]),
                 rule("batch", &["CREATE"], &["jobs"]),
             ] },
             "variables": variables(&singletons, open),
-            "validations": VALIDATIONS.map(|expression| json!({
-                "expression": format!("!variables.singleton || {expression}"),
-                "message": MESSAGE,
-            })),
+            "validations": validations,
         },
     });
     let binding = json!({
@@ -94,7 +114,7 @@ pub fn probe() -> Value {
         "apiVersion": "apps/v1", "kind": "Deployment",
         "metadata": {
             "name": "honey-guard-probe", "namespace": "default",
-            "annotations": { (super::singleton::MARK): "true" },
+            "annotations": { (MARK): "true" },
         },
         "spec": {
             "replicas": 1,
@@ -155,11 +175,7 @@ fn variables(singletons: &[&Value], open: bool) -> Value {
         ("names", format!("[{names}]")),
         ("selectors", selectors(singletons)),
         ("named", "(request.namespace + '/' + request.resource.resource + '/' + object.metadata.name) in variables.names".to_owned()),
-        ("marked", format!(
-            "has(object.metadata.annotations) && '{mark}' in object.metadata.annotations && \
-             object.metadata.annotations['{mark}'] == 'true'",
-            mark = super::singleton::MARK
-        )),
+        ("marked", says("object", MARK)),
         // A ReplicaSet of a Deployment, a Job that somebody makes from a CronJob.
         ("owned", "has(object.metadata.ownerReferences) && object.metadata.ownerReferences.exists(owner, \
                    (owner.kind == 'Deployment' && (request.namespace + '/deployments/' + owner.name) in variables.names) || \
@@ -174,11 +190,77 @@ fn variables(singletons: &[&Value], open: bool) -> Value {
         ("copied", "variables.bare && has(object.metadata.labels) && request.namespace in variables.selectors && \
                     variables.selectors[request.namespace].exists(labels, labels.all(key, \
                     key in object.metadata.labels && object.metadata.labels[key] == labels[key]))".to_owned()),
-        ("singleton", "variables.named || variables.marked || variables.owned || variables.scaled || variables.copied".to_owned()),
+        // A variable is worked out when it is used: those above never where there is no `object`, or a pod that is there already.
+        ("starts", "request.operation != 'DELETE' && !(request.resource.resource == 'pods' && has(request.subResource))".to_owned()),
+        ("singleton", "variables.starts && \
+                       (variables.named || variables.marked || variables.owned || variables.scaled || variables.copied)".to_owned()),
         ("replicas", "has(object.spec.replicas) ? int(object.spec.replicas) : 0".to_owned()),
         ("before", "oldObject != null && has(oldObject.spec.replicas) ? int(oldObject.spec.replicas) : 0".to_owned()),
     ];
-    all.into_iter().map(|(name, expression)| json!({ "name": name, "expression": expression })).collect()
+    let all = all.into_iter().chain(ending_variables());
+    all.map(|(name, expression)| json!({ "name": name, "expression": expression })).collect()
+}
+
+/// CEL: whether an object has an annotation, and that is `true`.
+fn says(object: &str, annotation: &str) -> String {
+    let all = format!("{object}.metadata.annotations");
+    format!("has({all}) && '{annotation}' in {all} && {all}['{annotation}'] == 'true'")
+}
+
+/// CEL: whether a number is there, and 0.
+fn is_zero(field: &str) -> String {
+    format!("has({field}) && int({field}) == 0")
+}
+
+/// CEL: whether a pod has ended for good. A container that has terminated is not enough: its kubelet may start it again.
+fn is_over(pod: &str) -> String {
+    let status = format!("dyn({pod}).status");
+    format!("has({status}) && has({status}.phase) && {status}.phase in ['Succeeded', 'Failed']")
+}
+
+/// CEL about the end of a pod. Every pod's deletion and status is asked about, and an error refuses: so each field is looked
+/// for before it is read, and of other pods only the marks are read.
+fn ending_variables() -> [(&'static str, String); 10] {
+    [
+        ("once", format!(
+            "request.resource.resource == 'pods' && oldObject != null && \
+             ({} || has(oldObject.metadata.labels) && '{LABEL}' in oldObject.metadata.labels)",
+            says("oldObject", MARK)
+        )),
+        ("ended", says("oldObject", ENDED)),
+        ("over", is_over("oldObject")),
+        ("held", "variables.once && has(dyn(oldObject).spec.nodeName) && !variables.over && !variables.ended && \
+                  request.userInfo.username != 'system:node:' + dyn(oldObject).spec.nodeName".to_owned()),
+        // Its own controller could never delete such a pod. honey makes none.
+        ("graceless", is_zero("dyn(oldObject).spec.terminationGracePeriodSeconds")),
+        ("forced", format!(
+            "request.operation == 'DELETE' && variables.held && !variables.graceless && {}",
+            is_zero("request.options.gracePeriodSeconds")
+        )),
+        ("abandoned", format!("request.operation == 'UPDATE' && variables.held && {}", is_over("object"))),
+        ("hurried", format!(
+            "has(request.subResource) && request.subResource == 'eviction' && has(dyn(object).deleteOptions) && {}",
+            is_zero("dyn(object).deleteOptions.gracePeriodSeconds")
+        )),
+        // What the pod would be called among `names`, if it were a workload.
+        ("places", "['/deployments/', '/statefulsets/', '/cronjobs/'].map(kind, request.namespace + kind + request.name)".to_owned()),
+        ("evicted", "variables.hurried && variables.places.exists(place, \
+                     variables.names.exists(name, place.startsWith(name + '-')))".to_owned()),
+    ]
+}
+
+/// What must hold when a pod ends, and what kubectl shows otherwise.
+fn endings() -> [(String, String); 2] {
+    let held = format!(
+        "this may run only once, and its container may still run: delete it with a grace period, or once you are sure that \
+         its machine is off, say so first: `kubectl annotate pod NAME {ENDED}=true`"
+    );
+    let evicted =
+        "by its name this may run only once, and its container may still run: evict it with a grace period";
+    [
+        ("!variables.forced && !variables.abandoned".to_owned(), held),
+        ("!variables.evicted".to_owned(), evicted.to_owned()),
+    ]
 }
 
 /// What must hold for a singleton. `dyn`: only some kinds have these fields, and the API server warns otherwise.

@@ -68,3 +68,76 @@ async fn nobody_copies_the_pod_of_a_singleton() {
         takes("other", json!({"labels": {"app": "worker"}})).expect("the labels of another workload");
     }
 }
+
+const PODS: &str = "/api/v1/namespaces/default/pods";
+
+/// A guard, and a pod of a controller on a node that does not answer. `more` is merged into the pod.
+fn with_pod(name: &str, more: &Value) -> SimulatedCluster {
+    let cluster = SimulatedCluster::create(&ClusterOptions::default()).unwrap();
+    cluster.set_controllers(false);
+    let owners = json!([{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "set", "uid": "1", "controller": true}]);
+    let mut pod = json!({
+        "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "default", "ownerReferences": owners},
+        "spec": {"nodeName": "lost", "containers": [{"name": "worker", "image": "worker:1"}]},
+    });
+    for part in ["metadata", "spec"] {
+        for (field, value) in more[part].as_object().into_iter().flatten() {
+            pod[part][field] = value.clone();
+        }
+    }
+    cluster.write_as("test", &pod).unwrap();
+    let worker = json!({"kind": "Deployment", "metadata": {"name": "worker", "namespace": "default"}});
+    for object in objects([&worker], true) {
+        cluster.write_as("honey", &object).unwrap();
+    }
+    cluster
+}
+
+#[tokio::test]
+async fn nobody_ends_a_singletons_pod_on_the_api_who_does_not_say_that_it_has_ended() {
+    let marked = json!({"annotations": {"honey.dev/singleton": "true"}});
+    let ended = json!({"annotations": {"honey.dev/singleton": "true", "honey.dev/ended": "true"}});
+    let (pod, status) = (format!("{PODS}/a"), format!("{PODS}/a/status"));
+    let at_once = json!({"gracePeriodSeconds": 0});
+    let ways = [
+        ("DELETE", pod.as_str(), at_once.clone()),
+        ("DELETE", PODS, at_once),
+        ("PATCH", status.as_str(), json!({"status": {"phase": "Failed"}})),
+    ];
+    for (more, is_held) in [
+        (json!({"metadata": marked}), true),
+        (json!({"metadata": {"labels": {"honey.dev/runs-once": "CronJob.digest"}}}), true),
+        (json!({"metadata": ended}), false),
+        (json!({}), false),
+    ] {
+        for (method, path, body) in &ways {
+            let cluster = with_pod("a", &more);
+            cluster.request("PATCH", &status, &json!({"status": {"phase": "Running"}})).unwrap();
+            cluster.request("DELETE", &pod, &json!({})).expect("its kubelet is waited for");
+            match cluster.request(method, path, body) {
+                Ok(()) => assert!(!is_held, "{method} {path} of {more}"),
+                Err(why) => assert!(is_held && why.contains("honey.dev/ended=true"), "{more}: {why}"),
+            }
+        }
+    }
+    let graceless = with_pod("a", &json!({"metadata": marked, "spec": {"terminationGracePeriodSeconds": 0}}));
+    graceless.request("DELETE", &pod, &ways[0].2).expect("as its controller does");
+}
+
+#[tokio::test]
+async fn a_singletons_pod_is_evicted_with_a_grace_period_only() {
+    for (name, options, is_taken) in [
+        ("worker-1-a", json!({"gracePeriodSeconds": 0}), false),
+        ("worker-1-a", json!({"gracePeriodSeconds": 1}), true),
+        ("worker-1-a", json!({}), true),
+        ("workers-1-a", json!({"gracePeriodSeconds": 0}), true),
+    ] {
+        let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}, "deleteOptions": options});
+        match with_pod(name, &json!({})).request("POST", &format!("{PODS}/{name}/eviction"), &eviction) {
+            Ok(()) => assert!(is_taken, "{eviction}"),
+            Err(why) => {
+                assert!(!is_taken && why.contains("evict it with a grace period"), "{eviction}: {why}")
+            }
+        }
+    }
+}

@@ -45,6 +45,7 @@ fn what_breaks_is_fixed_by_one_command_each() {
     step("led around a dead server", || kubeconfig::led_around_a_dead_server(&cluster));
     drill("a server replaced", || node::replaced(&cluster, &log, 1));
     step("an emptied server built again", || node::built_again(&cluster, &log));
+    step("the worker's pod deleted, but not by force", || guard::not_by_force(operator, &log));
     step("another release of k3s", || release::upgraded(&cluster, &log));
     step("through ssh", || kubeconfig::through_ssh(&cluster));
     operator.honey(&["plan", "--detailed-exitcode"]).code(0);

@@ -31,6 +31,26 @@ async fn a_singletons_deployment_alone_scales_its_replica_set() {
     }
 }
 
+/// `kubectl delete node`.
+#[tokio::test]
+async fn a_singletons_pod_outlasts_its_node_until_it_is_forgotten() {
+    let lab = rehearse().await;
+    let mut worker = deployment("worker", 1);
+    worker["spec"]["template"]["metadata"]["annotations"] = json!({"honey.dev/singleton": "true"});
+    for object in guard::objects([&worker], true).iter().chain([&account("worker"), &worker]) {
+        lab.apply(object).await.unwrap();
+    }
+    lab.wait(&deployment_name("worker")).await.unwrap();
+    let pod = lab.pods("worker").await.remove(0);
+    let is_there = |pods: Vec<Value>| pods.iter().any(|one| one["metadata"]["uid"] == pod["metadata"]["uid"]);
+    lab.lab.delete("", "nodes", "", pod["spec"]["nodeName"].as_str().unwrap(), &json!({}));
+    assert!(is_there(lab.pods("worker").await));
+    for _ in 0..2 {
+        lab.cluster.forget_pod(&lab.context, &pod).await.unwrap();
+        assert!(!is_there(lab.pods("worker").await));
+    }
+}
+
 #[tokio::test]
 async fn scaling_to_nothing_leaves_no_pod_and_the_call_log_knows() {
     let lab = rehearse().await;

@@ -1,6 +1,7 @@
 //! The API server itself refuses a second worker: the guard's own expressions, read by Kubernetes.
 
-use honey_cluster_tests::{Operator, test_cluster::until};
+use honey_cluster_tests::{Operator, WorkerLog, test_cluster::until};
+use serde_json::json;
 
 const POLICY: &str = "validatingadmissionpolicy/honey-singletons";
 
@@ -52,4 +53,50 @@ pub(crate) fn refused(operator: &Operator) {
         let ran = operator.kubectl(&create);
         if ran.code == 0 { Ok(()) } else { Err(ran.output()) }
     });
+}
+
+/// Its kubelet takes the worker's pod off the API, and nobody else who does not say that it has ended.
+pub(crate) fn not_by_force(operator: &Operator, log: &WorkerLog) {
+    let kubectl = |arguments: &[&str]| operator.kubectl(&[&["-n", "shop"], arguments].concat()).code(0);
+    let first = [
+        "get",
+        "pods",
+        "-l",
+        "app=worker",
+        "--field-selector=status.phase=Running",
+        "-o",
+        "jsonpath={.items[0].metadata.name}",
+    ];
+    let (pod, lives) = (kubectl(&first).stdout.trim().to_owned(), log.never_two());
+    let path = format!("/api/v1/namespaces/shop/pods/{pod}");
+    let eviction = json!({
+        "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod, "namespace": "shop"},
+        "deleteOptions": {"gracePeriodSeconds": 0},
+    });
+    operator.write("eviction.json", &eviction.to_string());
+    let file = operator.home().join("eviction.json").display().to_string();
+    let evict = format!("{path}/eviction");
+    let ways: [&[&str]; 3] = [
+        &["delete", "pod", &pod, "--force", "--grace-period=0"],
+        // As the pod garbage collector begins.
+        &[
+            "patch",
+            "pod",
+            &pod,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            r#"{"status":{"phase":"Failed"}}"#,
+        ],
+        &["create", "--raw", &evict, "-f", &file],
+    ];
+    for arguments in ways {
+        refuses(operator, arguments).unwrap_or_else(|output| panic!("{arguments:?}: {output}"));
+    }
+    kubectl(&["annotate", "pod", &pod, "honey.dev/ended=true"]);
+    kubectl(&["delete", "--raw", &format!("{path}?gracePeriodSeconds=0&dryRun=All")]);
+    kubectl(&["annotate", "pod", &pod, "honey.dev/ended-"]);
+
+    kubectl(&["delete", "pod", &pod, "--timeout=60s"]);
+    until("its successor works", || if log.never_two() > lives { Ok(()) } else { Err("silence".to_owned()) });
 }
