@@ -66,9 +66,14 @@ const FENCED_AS_TEXT: Said = Some((16, b"\x0choney=fenced"));
 
 /// A worker under a lease of four seconds, in a container whose settings name this server. Its log is the file `log`.
 fn container(folder: &Path, server: &str, worker: &str) -> Child {
+    container_with(Some(4), folder, server, worker)
+}
+
+/// The same with a lease of so many seconds, or a start fence alone.
+fn container_with(seconds: Option<u64>, folder: &Path, server: &str, worker: &str) -> Child {
     let settings = folder.join("resolv.conf");
     std::fs::write(&settings, format!("nameserver {server}\n")).unwrap();
-    let terms = Terms { name: "honey-start.north.shop.example".to_owned(), seconds: 4 };
+    let terms = Terms { name: "honey-start.north.shop.example".to_owned(), seconds };
     let command = ["sh", "-c", worker].map(str::to_owned);
     let arguments = terms.around(&command).split_off(1);
     let begin = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\" 2>log";
@@ -119,6 +124,18 @@ fn nothing_starts_where_another_cluster_has_taken_over() {
     names.say(MAY_START_AS_TEXT);
     assert_eq!(container.wait().unwrap().code(), Some(3), "it ends as its command does");
     assert!(started.exists());
+}
+
+#[test]
+fn behind_a_start_fence_nothing_starts_until_a_server_says_so() {
+    let ((folder, started), names) = (folder(), Names::serve("127.0.53.5"));
+    // An address that says nothing.
+    names.say(Some((1, &[203, 0, 113, 9])));
+    let mut container = container_with(None, folder.path(), "127.0.53.5", "touch started; exit 3");
+    until(|| names.asked() > 2);
+    assert!(!started.exists());
+    names.say(MAY_START);
+    assert_eq!(container.wait().unwrap().code(), Some(3));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::{
     fs::{File, read_to_string},
     io::{self, Read as _},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    sync::atomic::{AtomicBool, Ordering},
     thread::sleep,
     time::Duration,
 };
@@ -19,9 +20,15 @@ pub(crate) fn now() -> io::Result<Duration> {
     Ok(ClockId::CLOCK_BOOTTIME.now()?.into())
 }
 
-/// Asks without end what the names below `name` say, and tells when each question was sent that got an answer.
-pub(crate) fn for_ever(name: &str, every: Duration, heard: impl Fn(Duration, Says)) {
-    loop {
+/// Asks what the names below `name` say as long as somebody `listens`, and tells when each question was sent that got an
+/// answer.
+pub(crate) fn again_and_again(
+    name: &str,
+    every: Duration,
+    listens: &AtomicBool,
+    heard: impl Fn(Duration, Says),
+) {
+    while listens.load(Ordering::Relaxed) {
         let answer = servers().into_iter().find_map(|server| {
             let asked = now().ok()?;
             Some((asked, said(server, name)?))

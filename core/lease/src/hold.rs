@@ -1,11 +1,15 @@
 //! Process 1 of a container: starts the command once it has a lease, hands signals on, and takes everything in the
-//! container with it when the lease has run out.
+//! container with it when the lease has run out. A start fence alone asks no more once the command runs.
 
 use std::{
     fs, io,
     os::unix::process::CommandExt as _,
     process::{Child, Command},
-    sync::mpsc::{Sender, channel},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc::{Sender, channel},
+    },
     thread,
     time::Duration,
 };
@@ -32,6 +36,8 @@ const RUN_OUT: u8 = 75;
 const TICK: Duration = Duration::from_secs(1);
 /// Questions in the length of a lease: a few that are lost cost nothing.
 const QUESTIONS: u32 = 60;
+/// A start fence asks as often as a lease of this length, and takes no older answer than that does.
+const FOR_START: Duration = Duration::from_mins(1);
 /// Signals that are meant for the command.
 const HANDED_ON: [Signal; 7] = [
     Signal::SIGHUP,
@@ -70,15 +76,17 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
             let _ = signals_to.send(Event::Signalled(signal));
         }
     });
-    let length = Duration::from_secs(terms.seconds);
-    let (name, heard) = (terms.name.clone(), tell.clone());
+    let length = terms.seconds.map_or(FOR_START, Duration::from_secs);
+    let listens = Arc::new(AtomicBool::new(true));
+    let (name, heard, goes_on) = (terms.name.clone(), tell.clone(), Arc::clone(&listens));
     thread::spawn(move || {
-        ask::for_ever(&name, length / QUESTIONS, |asked, says| {
+        ask::again_and_again(&name, length / QUESTIONS, &goes_on, |asked, says| {
             let _ = heard.send(Event::Heard(asked, says));
         });
     });
 
-    let (mut lease, mut log) = (Lease::new(length), Log::default());
+    let mut lease = if terms.seconds.is_some() { Lease::new(length) } else { Lease::for_start(length) };
+    let mut log = Log::default();
     let (mut running, mut has_run_out, mut last) = (None, false, None);
     loop {
         while let Some(order) = lease.due(ask::now()?) {
@@ -93,12 +101,13 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
                 Order::Kill => return Ok(RUN_OUT),
             }
         }
+        listens.store(lease.listens(), Ordering::Relaxed);
         match events.recv_timeout(TICK) {
             Ok(Event::Heard(asked, says)) => {
                 last = Some(says);
                 lease.hear(asked, says);
                 // The answers of a short lease leave no tick without an event.
-                if says == Says::Fenced {
+                if says == Says::Fenced && lease.listens() {
                     log.say(why_not(last));
                 }
             }

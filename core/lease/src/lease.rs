@@ -22,6 +22,8 @@ pub struct Lease {
     /// From then on nothing may run.
     until: Duration,
     command: CommandState,
+    /// Whether only the start depends on it.
+    is_for_start: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -37,7 +39,17 @@ enum CommandState {
 impl Lease {
     /// One that nobody has given yet. Its last quarter is for the command to end in.
     pub fn new(length: Duration) -> Self {
-        Self { length, until: Duration::ZERO, command: CommandState::Waits }
+        Self { length, until: Duration::ZERO, command: CommandState::Waits, is_for_start: false }
+    }
+
+    /// A start fence: the command starts as it does under a lease of this length, and nothing ends it.
+    pub fn for_start(length: Duration) -> Self {
+        Self { is_for_start: true, ..Self::new(length) }
+    }
+
+    /// Whether any answer can still change something.
+    pub fn listens(&self) -> bool {
+        !self.is_for_start || self.command == CommandState::Waits
     }
 
     /// Takes an answer. It counts from when its question was `asked`: it may have been on its way for long.
@@ -53,7 +65,9 @@ impl Lease {
         let is_short = now + self.length / 4 >= self.until;
         let (command, order) = match self.command {
             CommandState::Waits if !is_short => (CommandState::Runs, Order::Start),
-            CommandState::Runs if is_short => (CommandState::Ends { by: self.until }, Order::End),
+            CommandState::Runs if is_short && !self.is_for_start => {
+                (CommandState::Ends { by: self.until }, Order::End)
+            }
             CommandState::Ends { by } if now >= by => (self.command, Order::Kill),
             _ => return None,
         };
@@ -101,6 +115,21 @@ mod tests {
         let mut next = Lease::new(at(40));
         next.hear(at(121), Says::Fenced);
         assert_eq!(next.due(at(121)), None);
+    }
+
+    #[test]
+    fn a_start_fence_waits_for_a_yes_and_ends_nothing() {
+        let mut fence = Lease::for_start(at(40));
+        assert_eq!(fence.due(at(900)), None, "silence is no yes");
+        fence.hear(at(900), Says::Fenced);
+        assert_eq!(fence.due(at(900)), None);
+        fence.hear(at(901), Says::MayStart);
+        assert_eq!((fence.due(at(990)), fence.listens()), (None, true), "it was long on its way");
+        fence.hear(at(991), Says::MayStart);
+        assert_eq!((fence.due(at(991)), fence.listens()), (Some(Order::Start), false));
+        fence.hear(at(992), Says::Fenced);
+        assert_eq!((fence.due(at(992)), fence.due(at(9000))), (None, None));
+        assert!(started().listens(), "a lease goes on asking");
     }
 
     #[test]

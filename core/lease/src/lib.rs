@@ -5,6 +5,9 @@
 //! worker's cluster may run singletons, and ends the worker when nobody has said so for the length of the lease. Whoever
 //! takes over changes the answer first, and then waits for that length and for [`SPREAD`].
 //!
+//! As a start fence alone it waits for the same answer, and then runs the worker for good: a cluster that comes back from the
+//! dead starts nothing, but nobody can wait for a worker to end.
+//!
 //! The answer is the name that machines ask before k3s starts. It is outside of every cluster, and asking for it takes no
 //! credential and no server of ours. The cluster's own API would say yes to a worker that is cut off together with it; the
 //! ledger beside the state may be a folder of one operator, and its keys belong into no pod.
@@ -32,7 +35,7 @@ pub use terms::{COPY, FILE, FOLDER, PROGRAM, STARTED, Terms};
 
 /// The program's version: honey's, and a number that grows whenever pods call it in a new way. A cluster gets the program
 /// anew where it has another version.
-pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+2");
+pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+3");
 
 /// How much longer than a lease whoever takes over has to wait: until every name server of the zone tells the change, and
 /// no cache knows the earlier answer any more. Differences between clocks are in it too.

@@ -13,6 +13,7 @@ pub const COPY: &str = "copy";
 
 /// Arguments around what is held.
 const HOLD: &str = "hold";
+const START: &str = "start";
 const COMMAND: &str = "--";
 
 /// A lease as honey gives it.
@@ -20,23 +21,30 @@ const COMMAND: &str = "--";
 pub struct Terms {
     /// The name below which it is asked for.
     pub name: String,
-    /// Its length in seconds.
-    pub seconds: u64,
+    /// Its length in seconds. None for a start fence alone: what was allowed to start runs for good.
+    pub seconds: Option<u64>,
 }
 
 impl Terms {
     /// The command that holds a lease while another one runs.
     pub fn around(&self, command: &[String]) -> Vec<String> {
-        let own = [PROGRAM, HOLD, &self.name, &self.seconds.to_string(), COMMAND].map(str::to_owned);
-        own.into_iter().chain(command.iter().cloned()).collect()
+        let verb = if self.seconds.is_some() { HOLD } else { START };
+        let mut whole = Vec::from([PROGRAM, verb, self.name.as_str()].map(str::to_owned));
+        whole.extend(self.seconds.map(|seconds| seconds.to_string()));
+        whole.push(COMMAND.to_owned());
+        whole.extend_from_slice(command);
+        whole
     }
 
     /// What [`Self::around`] made, taken apart again, whatever the program is called.
     pub fn read(whole: &[String]) -> Option<(Self, &[String])> {
-        let [_, hold, name, seconds, mark, command @ ..] = whole else { return None };
-        let is_one = hold == HOLD && mark == COMMAND && !command.is_empty();
-        let seconds = seconds.parse().ok().filter(|_| is_one)?;
-        Some((Self { name: name.clone(), seconds }, command))
+        let (name, seconds, rest) = match whole {
+            [_, verb, name, seconds, rest @ ..] if verb == HOLD => (name, Some(seconds.parse().ok()?), rest),
+            [_, verb, name, rest @ ..] if verb == START => (name, None, rest),
+            _ => return None,
+        };
+        let (mark, command) = rest.split_first()?;
+        (mark == COMMAND && !command.is_empty()).then(|| (Self { name: name.clone(), seconds }, command))
     }
 }
 
@@ -46,11 +54,21 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read_again() {
-        let terms = Terms { name: "a.example".to_owned(), seconds: 300 };
+        let terms = Terms { name: "a.example".to_owned(), seconds: Some(300) };
         let command = ["/app/worker", "--"].map(str::to_owned);
         let whole = terms.around(&command);
         assert_eq!(Terms::read(&whole), Some((terms, command.as_slice())));
         assert_eq!((Terms::read(&whole[1..]), Terms::read(&whole[..5])), (None, None));
         assert_eq!(whole[0], format!("{FOLDER}/{FILE}"));
+    }
+
+    #[test]
+    fn a_start_fence_has_no_length() {
+        let terms = Terms { name: "a.example".to_owned(), seconds: None };
+        let command = ["/app/worker".to_owned()];
+        let whole = terms.around(&command);
+        assert_eq!(whole, ["/.honey/lease", "start", "a.example", "--", "/app/worker"]);
+        assert_eq!(Terms::read(&whole), Some((terms, command.as_slice())));
+        assert_eq!(Terms::read(&whole[..4]), None);
     }
 }
