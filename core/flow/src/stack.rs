@@ -27,6 +27,7 @@ mod rendering;
 mod secrets;
 pub(crate) mod sessions;
 mod sources;
+mod start_fence;
 pub(crate) mod undefined;
 pub(crate) mod unguarded;
 pub(crate) mod unmade;
@@ -200,6 +201,8 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     let is_parameter = |name: &str| catalogue.declaration().parameters.contains_key(name);
     lease::hold(&mut rendered, &session.config, instance, &means, is_parameter)
         .map_err(FlowError::Diagnostics)?;
+    let unfenced = Box::pin(start_fence::put(session, &mut rendered, instance, state)).await;
+    diagnostics.extend(unfenced.map_err(FlowError::refused)?);
     diagnostics.extend(warnings);
     diagnostics.extend(unknown);
     if !state.is_built(instance) {
@@ -285,7 +288,7 @@ async fn draft(
 }
 
 /// Whether objects of the stack have a label of their instance: all that two instances' objects differ in, but for the
-/// names of leases and what the active one alone runs.
+/// names of leases and start fences and what the active one alone runs.
 ///
 /// # Errors
 /// Findings where the stack cannot be read.

@@ -99,7 +99,11 @@ impl LeaseProgram {
         cluster: &dyn Cluster,
     ) -> Result<(String, &'static [u8]), Fault> {
         let nodes = of_nodes(&cluster.nodes(context).await?).unwrap_or_default();
-        let refused = |why: String| Fault::new(FaultClass::Invalid, codes::NO_LEASE, why);
+        let refused = |why: String| {
+            Fault::new(FaultClass::Invalid, codes::NO_LEASE, why).with_help(
+                "without `[stack.lease]`, `honey apply` once more deploys singletons without the program",
+            )
+        };
         let processor = processor(&nodes, |name| self.programs.contains_key(name)).map_err(refused)?;
         let program = self.programs.get(processor).copied().unwrap_or_default();
         Ok((processor.to_owned(), program))

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use honey_lease::VERSION;
 use honey_model::{Address, Desired, Resource, kubernetes::NO_NAMESPACE};
-use honey_rules::lease::{NAME, needs_config_map};
+use honey_rules::lease::{NAME, is_held, needs_config_map};
 
-use super::{Lowering, cluster::kubeconfig_output, own};
+use super::{Lowering, cluster::kubeconfig_output, own, start_fence_sets};
 use crate::spec::{LEASE_PROGRAM, LeaseProgram};
 
 impl Lowering<'_> {
@@ -20,11 +20,18 @@ impl Lowering<'_> {
     }
 }
 
-/// Makes what has a lease in a desired state wait for the program, and gives that back, each after `base`.
+/// Makes what has a lease or a start fence in a desired state wait for the name that it asks and for the program, and gives
+/// that back, each after `base`.
 pub(super) fn programs(desired: &mut Desired, instance: &str, base: &[Address]) -> Vec<Resource> {
     let mut users: BTreeMap<String, Vec<Address>> = BTreeMap::new();
-    for wanted in desired.resources.values() {
+    let sets = start_fence_sets(instance).into_iter().map(|(address, _)| address);
+    let sets: Vec<Address> = sets.filter(|address| desired.resources.contains_key(address)).collect();
+    for wanted in desired.resources.values_mut() {
         let object = &wanted.desired["object"];
+        if is_held(object) {
+            // Also in a plan of the stack alone, which leaves the machines out.
+            wanted.after.extend_from_slice(&sets);
+        }
         let namespace = object["metadata"]["namespace"].as_str().filter(|_| needs_config_map(object));
         if let Some(namespace) = namespace {
             users.entry(namespace.to_owned()).or_default().push(wanted.address.clone());
@@ -55,7 +62,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::programs;
-    use crate::own;
+    use crate::{own, start_fence_address};
 
     fn at(path: &[&str]) -> Address {
         Address::of(path)
@@ -72,6 +79,8 @@ mod tests {
             desired.add(own(address, "kube-object", &json!({ "object": object }), "stack")).unwrap();
         };
         let worker = at(&["a", "kube", "shop", "Deployment", "worker"]);
+        let fence = start_fence_address("a");
+        put(fence.clone(), json!([]));
         let api = at(&["a", "kube", "shop", "Deployment", "api"]);
         let namespace = at(&["a", "kube", "_", "Namespace", "shop"]);
         put(worker.clone(), json!(["/.honey/lease", "hold", "a.example", "300", "--", "/worker"]));
@@ -82,7 +91,7 @@ mod tests {
         let program = at(&["a", "kube", "shop", "ConfigMap", "honey-lease"]);
         assert_eq!(found.iter().map(|one| &one.address).collect::<Vec<_>>(), [&program]);
         assert_eq!(found[0].after, [access, namespace]);
-        assert_eq!(desired.resources[&worker].after, [program]);
+        assert_eq!(desired.resources[&worker].after, [fence, program]);
         assert!(desired.resources[&api].after.is_empty());
     }
 

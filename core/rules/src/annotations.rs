@@ -3,13 +3,14 @@
 use honey_model::{kubernetes::HELM_HOOK, text::visible};
 use serde_json::Value;
 
-use crate::{active_only, metrics, singleton};
+use crate::{active_only, metrics, singleton, start_fence};
 
 const PREFIX: &str = "honey.dev/";
 /// Those that say yes or no.
-const SWITCHES: [&str; 2] = [singleton::MARK, active_only::MARK];
+const SWITCHES: [&str; 3] = [singleton::MARK, active_only::MARK, start_fence::MARK];
 /// Those that honey reads or writes otherwise.
-const OTHERS: [&str; 4] = ["honey.dev/phase", "honey.dev/uses", "honey.dev/epoch", "honey.dev/about"];
+const OTHERS: [&str; 5] =
+    ["honey.dev/phase", "honey.dev/uses", "honey.dev/epoch", "honey.dev/about", start_fence::COMMANDS];
 
 /// Kinds whose pods work on until somebody stops them, or again and again.
 const ENDLESS: [&str; 7] =
@@ -38,6 +39,11 @@ pub fn refusal(object: &Value) -> Option<String> {
             if !is_clear {
                 let value = visible(&value.to_string(), 60);
                 return Some(format!("`{name}` is \"true\" or \"false\", not {value}"));
+            }
+            if name == start_fence::MARK && *value == "true" && !start_fence::is_wanted(object) {
+                return Some(format!(
+                    "`{name}` is for a singleton that is no Job: nothing else would get a fence"
+                ));
             }
             return left_behind(object).filter(|_| name == active_only::MARK && *value == "true");
         }
@@ -75,6 +81,16 @@ mod tests {
         assert_eq!(with("honey.dev/metrics-store", "https://metrics.example"), None);
         assert!(with("honey.dev/singleton", "True").unwrap().contains("\"True\""));
         assert!(with("honey.dev/singelton", "true").unwrap().contains("singelton"));
+    }
+
+    #[test]
+    fn only_a_singleton_has_a_start_fence() {
+        let marked = |singleton: &str| {
+            let annotations = json!({"honey.dev/start-fence": "true", "honey.dev/singleton": singleton});
+            refusal(&json!({"kind": "Deployment", "metadata": {"annotations": annotations}}))
+        };
+        assert_eq!(marked("true"), None);
+        assert!(marked("false").unwrap().contains("is for a singleton"));
     }
 
     #[test]

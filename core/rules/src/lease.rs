@@ -64,11 +64,19 @@ pub fn hold(
     seconds: u64,
     of_image: impl Fn(&str) -> Result<ImageCommand, String>,
 ) -> Result<(), String> {
+    wrap(object, &Terms { name: name.to_owned(), seconds: Some(seconds) }, of_image)
+}
+
+/// The same on any terms.
+pub(crate) fn wrap(
+    object: &mut Value,
+    terms: &Terms,
+    of_image: impl Fn(&str) -> Result<ImageCommand, String>,
+) -> Result<(), String> {
     let Some(pod) = pod_mut(object) else { return Err("it makes no pods".to_owned()) };
     if pod["shareProcessNamespace"] == true || pod["hostPID"] == true {
         return Err("its containers share processes, so that none ends with its command".to_owned());
     }
-    let terms = Terms { name: name.to_owned(), seconds };
     for container in lasting_mut(pod) {
         let command = match own_command(container) {
             Some(command) => command,
@@ -96,6 +104,33 @@ pub fn hold(
         put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
     }
     Ok(())
+}
+
+/// Takes back what [`bring`] and [`wrap`] did, but that containers go on saying what they run.
+pub(crate) fn take_out(object: &mut Value) {
+    let Some(pod) = pod_mut(object) else { return };
+    for container in lasting_mut(pod) {
+        let Some((_, command)) = terms_of(container) else { continue };
+        container["command"] = json!(command);
+        take_ours(container, "volumeMounts");
+        if let Some(fields) =
+            container.as_object_mut().filter(|one| one.get("startupProbe") == Some(&until_started()))
+        {
+            fields.remove("startupProbe");
+        }
+    }
+    take_ours(pod, "initContainers");
+    take_ours(pod, "volumes");
+}
+
+/// Takes what has the program's name out of a list, and the list too where it had nothing else.
+fn take_ours(holder: &mut Value, list: &str) {
+    let Some(fields) = holder.as_object_mut() else { return };
+    let Some(items) = fields.get_mut(list).and_then(Value::as_array_mut) else { return };
+    items.retain(|item| item["name"] != NAME);
+    if items.is_empty() {
+        fields.remove(list);
+    }
 }
 
 /// A container runs while it waits for its lease. Without this probe it would count as ready then, though its command does
@@ -145,14 +180,20 @@ pub fn is_held(object: &Value) -> bool {
     pod(object).into_iter().flat_map(lasting).any(|container| terms_of(container).is_some())
 }
 
-/// Whether they need it in the `ConfigMap`, which has it for one processor.
+/// Whether one of their containers has a lease, and not a start fence alone.
+pub fn has_lease(object: &Value) -> bool {
+    let mut terms = pod(object).into_iter().flat_map(lasting).filter_map(terms_of);
+    terms.any(|(terms, _)| terms.seconds.is_some())
+}
+
+/// Whether they need the program in the `ConfigMap`, which has it for one processor.
 pub fn needs_config_map(object: &Value) -> bool {
     is_held(object) && !pod(object).is_some_and(is_brought)
 }
 
 /// How long the pods of an object may work after the name was changed; none where one of their containers has no lease.
 pub fn ends_within(object: &Value) -> Option<Duration> {
-    let seconds = lasting(pod(object)?).map(|container| Some(terms_of(container)?.0.seconds));
+    let seconds = lasting(pod(object)?).map(|container| terms_of(container)?.0.seconds);
     let longest = seconds.collect::<Option<Vec<u64>>>()?.into_iter().max()?;
     Some(Duration::from_secs(longest) + SPREAD)
 }

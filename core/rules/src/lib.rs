@@ -42,4 +42,5 @@ pub mod service;
 pub mod singleton;
 pub mod sound;
 pub mod stand_in;
+pub mod start_fence;
 pub mod volume;

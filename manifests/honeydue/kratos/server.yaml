@@ -41,6 +41,7 @@ metadata:
     app.kubernetes.io/part-of: honeydue
   annotations:
     honey.dev/singleton: {{ singleton | yaml }}
+    honey.dev/start-fence: {{ singleton | yaml }}
 spec:
   replicas: {{ replicas }}
   selector:

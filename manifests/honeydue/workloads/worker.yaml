@@ -10,6 +10,7 @@ metadata:
     app.kubernetes.io/part-of: honeydue
   annotations:
     honey.dev/singleton: "true"
+    honey.dev/start-fence: "true"
 spec:
   replicas: {{ singleton_replicas }}
   strategy:

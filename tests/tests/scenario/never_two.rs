@@ -6,6 +6,7 @@
 use std::{fs, thread};
 
 use honey_fault_proxy::{Interceptor, Reply, Request};
+use honey_flow::action::{apply, plan::plan, plan_options::PlanOptions};
 use honey_lab::{
     Effect, FaultRule,
     kube::{Delivery, JobFault, SimulatedCluster},
@@ -16,6 +17,7 @@ use honey_tests::{
     ready::both,
     scene::{Ran, Running, Scene},
     team::{clone, typed},
+    wiring::wire,
 };
 use serde_json::{Value, json};
 
@@ -457,7 +459,7 @@ fn a_source_that_returns_starts_nothing_while_it_is_fenced() {
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 
-    // Nothing else holds it back.
+    // Nothing else holds it back: the lab's pods run no program, so no worker there asks.
     let records = format!("/client/v4/zones/{}/dns_records", scene.zone());
     let listed = scene.vendor("cloudflare", "GET", &format!("{records}?per_page=100"), None);
     let is_fence = |record: &&Value| record["name"].as_str().unwrap().contains("honey-start");
@@ -465,6 +467,53 @@ fn a_source_that_returns_starts_nothing_while_it_is_fenced() {
         scene.vendor("cloudflare", "DELETE", &format!("{records}/{}", record["id"].as_str().unwrap()), None);
     }
     scene.until("it starts its worker", || scene.workers() == ["ovh", "hetzner"]);
+}
+
+/// Applies `hetzner` by a honey that has the program of leases, which not every machine can build; what was changed.
+fn apply_with_the_program(scene: &Scene) -> Vec<String> {
+    scene.block_on(Box::pin(async {
+        let session = Box::pin(wire(scene.folder(), "hetzner", Box::new(|store| store))).await.unwrap();
+        let lock = apply::lock(&session, "apply").await.unwrap();
+        let planned = Box::pin(plan(&session, "hetzner", &PlanOptions::default())).await.unwrap();
+        let changed: Vec<String> =
+            planned.plan.operations.iter().map(|one| one.address.to_string()).collect();
+        if !changed.is_empty() {
+            Box::pin(apply::run(&session, lock.as_ref(), planned.plan, &planned.observed)).await.unwrap();
+        }
+        lock.release().await.unwrap();
+        changed
+    }))
+}
+
+/// What the worker at `hetzner` runs.
+fn command_of_the_worker(scene: &Scene) -> Value {
+    let mut all = cluster(scene, "hetzner").objects("apps", "deployments").into_iter();
+    let worker = all.find(|one| one["metadata"]["name"] == "worker").unwrap();
+    worker["spec"]["template"]["spec"]["containers"][0]["command"].clone()
+}
+
+#[test]
+fn the_shipped_worker_asks_before_it_starts_unless_the_fence_is_turned_off() {
+    let scene = both();
+    let without = scene.read("honey.toml");
+    scene.edit("start-fence = false", "");
+    let with = scene.read("honey.toml");
+    apply_with_the_program(&scene);
+    let name = "honey-start.hetzner.honeydue.myhoneydue.com";
+    assert_eq!(command_of_the_worker(&scene), json!(["/.honey/lease", "start", name, "--", "/app"]));
+    assert_eq!(apply_with_the_program(&scene), [""; 0]);
+
+    scene.write("honey.toml", without);
+    let changed = apply_with_the_program(&scene);
+    assert!(changed.iter().any(|one| one.ends_with("ConfigMap/honey-lease")), "{changed:?}");
+    assert_eq!(command_of_the_worker(&scene), Value::Null);
+
+    scene.write("honey.toml", with);
+    apply_with_the_program(&scene);
+    assert_eq!(the_dead_return(&scene), [true; 3]);
+    let says = scene.records().remove(&format!("*.{name} TXT")).unwrap();
+    assert!(says.iter().all(|value| value.contains("fenced")), "what its worker would hear: {says:?}");
+    assert_eq!(scene.workers(), ["ovh"]);
 }
 
 /// Its machines were recorded before there was a fence. A name that is gone holds nothing back.

@@ -4,10 +4,12 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use honey_model::{
-    Active, Check, Diagnostic, FaultClass, Outcome, StandbyReadiness, State, codes, text::listed,
+    Active, Check, Diagnostic, FaultClass, Outcome, StandbyReadiness, State, codes,
+    text::{listed, visible},
 };
 use honey_ports::{Progress, store::HistoryEntry};
 use honey_reach::{Ports, clock};
+use honey_rules::lease::is_held;
 
 use super::{
     cutover::{Finding, MIGRATIONS, OutOfStep, glance, preflight},
@@ -15,7 +17,7 @@ use super::{
     rehearsal::REHEARSAL,
 };
 use crate::{
-    FlowError, Session,
+    FlowError, Session, objects,
     phase::{fence::power_control, lease, start_fence, unknown_nodes},
 };
 
@@ -106,6 +108,7 @@ async fn all(session: &Session, standby: &str) -> Result<Vec<Check>, FlowError> 
     if session.config.dns.is_some() {
         let is_asked = start_fence::is_asked(&state, &plan.from);
         checks.push(switched_on_again(is_asked, &plan.from));
+        checks.extend(is_asked.then(|| without_an_answer(&state, &plan.from)));
     }
     checks.push(if session.config.state.is_shared() {
         Check::ok("this computer dies", "another operator can finish or take back a cutover")
@@ -213,6 +216,23 @@ fn switched_on_again(has_fence: bool, from: &str) -> Check {
         return Check::ok(subject, "they ask a name first, and k3s does not start");
     }
     Check::found(subject, start_fence::missing(from))
+}
+
+/// What its singletons do where k3s has started all the same.
+fn without_an_answer(state: &State, from: &str) -> Check {
+    let subject = "they reach no DNS server then";
+    let open = objects::singletons(state, from).filter(|object| !is_held(object));
+    let open: Vec<String> =
+        open.map(|object| visible(object["metadata"]["name"].as_str().unwrap_or_default(), 80)).collect();
+    if open.is_empty() {
+        return Check::ok(subject, "no singleton starts without an answer");
+    }
+    let text = format!("k3s starts, and with it what has no start fence of its own: {}", listed(&open, 3));
+    let help = format!(
+        "the annotation `honey.dev/start-fence: \"true\"` gives a singleton one; where it has that, \
+         `honey plan --provider {from}` says what is missing"
+    );
+    Check::found(subject, Diagnostic::warning(codes::WOULD_START_SINGLETONS, text).with_help(help))
 }
 
 /// When the move was tried last, and how long it took. One that failed counts until another one holds: it has tried more than

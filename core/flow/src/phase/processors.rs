@@ -45,13 +45,38 @@ pub(crate) async fn check(
     let mut found = misfit::check(&session.config, instance, wanted, &built, &processors, &applied);
     let programs = &session.ports.lease_programs;
     let refused = lease::processor(&processors, |name| programs.contains_key(name)).err();
+    let is_for_lease =
+        objects::wanted(desired, instance).any(|one| lease::needs_config_map(one) && lease::has_lease(one));
     found.extend(refused.filter(|_| needs_one).map(|why| {
+        if !is_for_lease {
+            // The stack was rendered before these machines were looked at.
+            let text = format!("singletons of `{instance}` cannot keep their start fence: {}", visible(&why, 200));
+            let help = "`honey apply` once more, when the machines are nodes, takes it out: until then they may not start";
+            return Diagnostic::warning(codes::WOULD_START_SINGLETONS, text).with_help(help).at("stack");
+        }
         let text = format!("singletons of `{instance}` can have no lease: {}", visible(&why, 200));
         let help = "`cargo xtask image` makes an image with the program for every processor: name it as `image` under \
                     `[stack.lease]`";
         Diagnostic::error(codes::NO_LEASE, text).with_help(help).at("stack.lease")
     }));
     found
+}
+
+/// The processors of an instance as far as they are known before any machine is looked at: those that the configuration asks
+/// for where it leaves the sizes to honey, or those of the cluster's nodes. None where neither tells.
+pub(crate) async fn foreseen(session: &Session, instance: &str, state: &State) -> Option<BTreeSet<String>> {
+    let (configured, cluster) = (session.config.instances.get(instance)?, &session.config.cluster);
+    let schema = session.schema(&configured.plugin, MACHINE);
+    let mut asked = BTreeSet::new();
+    for node in nodes(&session.config, instance, configured) {
+        if schema.is_some_and(|schema| size::is_open(&node.written, schema)) {
+            let own = cluster.agent.machine.as_ref().filter(|_| node.role == K3sRole::Agent);
+            asked.insert(own.map_or(cluster.architecture(), |machine| machine.arch).name().to_owned());
+        }
+    }
+    let has_cluster = state.resources.contains_key(&kubeconfig_address(instance));
+    let known = if has_cluster && asked.len() < 2 { of_cluster(session, instance).await? } else { asked };
+    Some(known).filter(|known| !known.is_empty())
 }
 
 async fn processors(

@@ -216,8 +216,9 @@ async fn note(session: &Session, instance: &str, made: &[RecordSwap]) -> Result<
 /// The same where something more important has to go on: why it could not be done is told.
 pub(crate) async fn try_to_lower(session: &Session, instance: &str) {
     if let Err(fault) = lower(session, instance).await {
-        let message =
-            format!("{fault}; until `honey apply --provider {instance}`, k3s may not start there anew");
+        let message = format!(
+            "{fault}; until `honey apply --provider {instance}`, k3s and singletons may not start there"
+        );
         session.progress.tell(Event::Notice { message });
     }
 }

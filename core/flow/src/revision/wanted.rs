@@ -11,7 +11,7 @@ use honey_model::{
     revision::{RevisionName, RevisionSummary, is_job},
 };
 use honey_plan::{Part, Selection};
-use honey_rules::{active_only, images::places, lease, singleton};
+use honey_rules::{active_only, images::places, lease, singleton, start_fence};
 use serde_json::Value;
 
 use super::secrets::still_kept;
@@ -46,10 +46,13 @@ pub(crate) async fn wanted(
         return Err(FlowError::refused(finding.with_help("`honey apply` builds it as it is configured")));
     }
     let summary = summary(&revision);
-    let then = super::on(session, revision.stack, &name.instance, instance).await?;
-    let has_lease = then.objects.values().any(|one| lease::is_held(&one.object));
-    if has_lease && start_fence_name(&session.config, instance).is_none() {
-        return Err(FlowError::refused(no_name()));
+    let mut then = super::on(session, revision.stack, &name.instance, instance).await?;
+    if start_fence_name(&session.config, instance).is_none() {
+        if then.objects.values().any(|one| lease::has_lease(&one.object)) {
+            return Err(FlowError::refused(no_name()));
+        }
+        // It would wait for ever.
+        then.objects.values_mut().for_each(|one| start_fence::take_away(&mut one.object));
     }
     let secrets = still_kept(session, &then).await;
     let recorded = then.objects.into_iter().filter(|(_, one)| !is_job(&one.object));

@@ -8,7 +8,7 @@ use honey_lowering::start_fence_name;
 use honey_model::{Diagnostic, codes, text::visible};
 use honey_rules::{
     lease::{self, ImageCommand},
-    singleton,
+    singleton, start_fence,
 };
 
 use super::own::nothing;
@@ -43,7 +43,8 @@ fn is_meant(lease: &Lease, entry: &RenderedObject) -> bool {
 pub(super) fn bring(objects: &mut [RenderedObject], config: &Config) {
     let Some(lease) = config.stack.as_ref().and_then(|stack| stack.lease.as_ref()) else { return };
     let Some(image) = &lease.image else { return };
-    for entry in objects.iter_mut().filter(|entry| is_meant(lease, entry)) {
+    let runs_it = |entry: &RenderedObject| is_meant(lease, entry) || start_fence::is_wanted(&entry.object);
+    for entry in objects.iter_mut().filter(|entry| runs_it(entry)) {
         lease::bring(&mut entry.object, image);
     }
 }

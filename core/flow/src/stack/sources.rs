@@ -66,8 +66,7 @@ fn made_by_itself(config: &Config) -> BTreeSet<String> {
     let signed = config.tls.iter().filter(|tls| tls.edge_certificate).map(|tls| tls.secret.clone());
     let accounts = config.registries.iter().filter(|(_, registry)| registry.account().is_some());
     let names = signed.chain(accounts.map(|(name, _)| pull_secret_name(name)));
-    let has_leases = config.stack.as_ref().is_some_and(|stack| stack.lease.is_some());
-    let program = has_leases.then(|| format!("ConfigMap/{}", lease::NAME));
+    let program = [format!("ConfigMap/{}", lease::NAME)];
     names.map(|name| format!("Secret/{name}")).chain(program).collect()
 }
 

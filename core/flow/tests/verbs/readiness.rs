@@ -17,6 +17,7 @@ use honey_lowering::start_fence_sets;
 use honey_model::{Address, Check, Outcome, Secret, StandbyReadiness};
 use honey_plan::Action;
 use honey_ports::{cluster::ObjectName, store::HistoryEntry};
+use honey_rules::start_fence;
 use serde_json::json;
 
 use crate::{
@@ -119,6 +120,17 @@ async fn it_is_told_whether_machines_that_come_back_ask_first() {
         record.attributes["name"] = json!("fence.shop.example");
         state.resources.insert(address, record);
     }
+    shop.world.store.set_state(state);
+    assert_eq!(line(&shop, subject).await.outcome, Outcome::Ok);
+
+    let subject = "they reach no DNS server then";
+    let open = line(&shop, subject).await;
+    assert!(open.outcome == Outcome::Warning && open.text.ends_with("worker"), "{open:?}");
+    let mut state = shop.world.store.state();
+    let worker = Address::of(&["north", "kube", "shop", "Deployment", "worker"]);
+    let object = &mut state.resources.get_mut(&worker).unwrap().attributes["object"];
+    object["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["/worker"]);
+    start_fence::put(object, "fence.shop.example", |_| Err("nobody was asked".to_owned())).unwrap();
     shop.world.store.set_state(state);
     assert_eq!(line(&shop, subject).await.outcome, Outcome::Ok);
 }

@@ -189,7 +189,7 @@ async fn close(session: &Session, plan: &CutoverPlan, instance: &str) -> Result<
 async fn open(session: &Session, instance: &str) -> Result<(), Fault> {
     let state = session.state().await?;
     if start_fence::is_up(&state, instance) {
-        // A singleton with a lease would wait for ever.
+        // A singleton with a lease or a start fence would wait for ever.
         start_fence::try_to_lower(session, instance).await;
     }
     let active = state.active;

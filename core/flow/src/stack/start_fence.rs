@@ -1,0 +1,249 @@
+//! Singletons whose containers ask the name of their instance before they start ([`honey_rules::start_fence`]). One that
+//! cannot is deployed without that. But silence changes nothing: where a cluster or a registry does not answer, a singleton
+//! keeps what it has.
+
+use std::collections::BTreeMap;
+
+use honey_catalogue::RenderedObject;
+use honey_lowering::start_fence_name;
+use honey_model::{Diagnostic, ImageReference, Severity, State, codes, text::visible};
+use honey_rules::{
+    active_only::identity,
+    lease::{self, ImageCommand},
+    start_fence,
+};
+use serde_json::Value;
+
+use crate::{
+    Session,
+    image::{accounts::registry, command::commands},
+    objects::{recorded, singletons},
+    phase::processors::foreseen,
+};
+
+/// Whether the nodes of a cluster can run the program that comes with this honey.
+enum Program {
+    Runs,
+    /// Why not, for people.
+    Unfit(String),
+    /// There are no nodes yet, or they do not say it.
+    Unknown,
+}
+
+/// Gives a fence to the singletons that are marked for one and have no lease, where the instance has a name to ask. Gives back
+/// a note for each that can have none.
+///
+/// # Errors
+/// HNY0827 where one would lose its fence because a registry does not tell what its new image runs.
+pub(super) async fn put(
+    session: &Session,
+    objects: &mut [RenderedObject],
+    instance: &str,
+    state: &State,
+) -> Result<Vec<Diagnostic>, Diagnostic> {
+    let Some(name) = start_fence_name(&session.config, instance) else { return Ok(Vec::new()) };
+    if !objects.iter().any(|entry| is_meant(&entry.object)) {
+        return Ok(Vec::new());
+    }
+    let program = program(session, instance, state).await;
+    let known = image_commands(session, objects, state).await;
+    let of_image =
+        |image: &str| known.get(image).cloned().unwrap_or_else(|| Err("it names no image".to_owned()));
+    let is_withheld = |image: &String| {
+        let has_registry =
+            ImageReference::parse(image).is_ok_and(|image| registry(session, image.host()).is_some());
+        has_registry && known.get(image).is_some_and(Result::is_err)
+    };
+    let mut notes = Vec::new();
+    for entry in objects.iter_mut().filter(|entry| is_meant(&entry.object)) {
+        let own = identity(&entry.object);
+        let has_one = recorded(state, instance).find(|applied| identity(applied) == own).map(lease::is_held);
+        let why = match &program {
+            Program::Unfit(why) => why.clone(),
+            Program::Unknown if has_one == Some(false) => "no node says which processor it has".to_owned(),
+            Program::Runs | Program::Unknown => {
+                let Err(why) = start_fence::put(&mut entry.object, &name, of_image) else { continue };
+                if has_one == Some(true) && lease::images_to_ask(&entry.object).iter().any(is_withheld) {
+                    let text =
+                        format!("{} would lose its start fence: {}", called(entry), visible(&why, 200));
+                    let help = "try again when the registry answers, or write the container's `command` down";
+                    return Err(Diagnostic::error(codes::WOULD_START_SINGLETONS, text)
+                        .with_help(help)
+                        .at("stack"));
+                }
+                why
+            }
+        };
+        // An image may have been about to bring the program.
+        start_fence::take_away(&mut entry.object);
+        let text = format!("{} gets no start fence: {}", called(entry), visible(&why, 200));
+        let help =
+            "after a failover, machines that are switched on and reach no DNS server start it a second time";
+        notes.push(
+            Diagnostic::new(Severity::Note, codes::WOULD_START_SINGLETONS, text).with_help(help).at("stack"),
+        );
+    }
+    Ok(notes)
+}
+
+fn is_meant(object: &Value) -> bool {
+    start_fence::is_wanted(object) && !lease::is_held(object)
+}
+
+fn called(entry: &RenderedObject) -> String {
+    let (_, kind, _, name) = entry.identity();
+    format!("{}/{}", visible(kind, 60), visible(name, 80))
+}
+
+async fn program(session: &Session, instance: &str, state: &State) -> Program {
+    let lease = session.config.stack.as_ref().and_then(|stack| stack.lease.as_ref());
+    if lease.is_some_and(|lease| lease.image.is_some()) {
+        return Program::Runs;
+    }
+    let programs = &session.ports.lease_programs;
+    if programs.is_empty() {
+        return Program::Unfit("this honey was built without the program of leases".to_owned());
+    }
+    let Some(processors) = foreseen(session, instance, state).await else { return Program::Unknown };
+    let fitting = lease::processor(&processors, |name| programs.contains_key(name));
+    fitting.err().map_or(Program::Runs, Program::Unfit)
+}
+
+/// What images run whose containers do not say it. Registries are asked only for those that no instance has behind a fence.
+async fn image_commands(
+    session: &Session,
+    objects: &[RenderedObject],
+    state: &State,
+) -> BTreeMap<String, Result<ImageCommand, String>> {
+    let (mut known, mut new) = (BTreeMap::new(), Vec::new());
+    for entry in objects.iter().filter(|entry| is_meant(&entry.object)) {
+        for image in lease::images_to_ask(&entry.object) {
+            let mut applied = session.config.instances.keys().flat_map(|name| singletons(state, name));
+            match applied.find_map(|object| start_fence::remembered(object, &image)) {
+                Some(command) => drop(known.insert(image, Ok(command))),
+                None => new.push(image),
+            }
+        }
+    }
+    let told = commands(session, new).await;
+    known.extend(told);
+    known
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::PathBuf, sync::Arc};
+
+    use honey_catalogue::RenderedObject;
+    use honey_fakes::World;
+    use honey_lowering::{kubeconfig_address, kubeconfig_secret, spec::KUBE_OBJECT};
+    use honey_model::{Address, Diagnostic, Found, Ownership, Record, Severity, State};
+    use honey_ports::{Progress, call::Cancel};
+    use honey_rules::{
+        lease::{self, ImageCommand},
+        start_fence,
+    };
+    use serde_json::{Value, json};
+
+    use crate::Session;
+
+    const NAME: &str = "honey-start.north.shop.shop.example";
+
+    /// Its registry `r.io` tells nothing.
+    fn session(world: &mut World, fence: bool) -> Session {
+        world.capabilities("images");
+        let dns =
+            json!({ "plugin": "names", "zone": "shop.example", "names": ["www"], "start-fence": fence });
+        let config = json!({ "version": 1, "project": { "name": "shop" }, "dns": dns,
+            "instances": { "north": { "plugin": "metal" } },
+            "registries": { "own": { "host": "r.io", "plugin": "images" } } });
+        let config = Arc::new(serde_json::from_value(config).unwrap());
+        Session::new(
+            config,
+            PathBuf::from("/"),
+            "0.1.0",
+            world.ports(),
+            Progress::silent(),
+            Cancel::default(),
+        )
+    }
+
+    fn worker(container: Value) -> Value {
+        let annotations = json!({ "honey.dev/singleton": "true", "honey.dev/start-fence": "true" });
+        let metadata = json!({ "name": "worker", "namespace": "shop", "annotations": annotations });
+        json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata,
+            "spec": { "template": { "spec": { "containers": [container] } } } })
+    }
+
+    fn with_command() -> Value {
+        worker(json!({ "name": "worker", "command": ["/worker"] }))
+    }
+
+    fn of_image(host: &str, digit: &str) -> Value {
+        worker(json!({ "name": "worker", "image": format!("{host}/worker@sha256:{}", digit.repeat(64)) }))
+    }
+
+    fn applied(object: &Value) -> State {
+        let found =
+            Found::new("id", json!({ "object": object, "singleton": true }), json!({}), Ownership::Ours);
+        let record = Record::of_found(KUBE_OBJECT, "honey", &found, Vec::new());
+        let mut state = State::empty("l");
+        state.resources.insert(Address::of(&["north", "kube", "shop", "Deployment", "worker"]), record);
+        state
+    }
+
+    /// The object, and what is noted of it.
+    async fn put(session: &Session, object: Value, state: &State) -> Result<(Value, String), Diagnostic> {
+        let mut objects = [RenderedObject::new("a.yaml", object)];
+        let notes = Box::pin(super::put(session, &mut objects, "north", state)).await?;
+        let [entry] = objects;
+        Ok((entry.object, notes.into_iter().map(|note| note.summary).collect()))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_can_have_no_fence_is_deployed_without() {
+        let (mut world, state) = (World::default(), State::empty("l"));
+        let mut with = session(&mut world, true);
+        let (fenced, note) = put(&with, with_command(), &state).await.unwrap();
+        assert!(lease::is_held(&fenced) && note.is_empty(), "{note}");
+        let (plain, note) = put(&with, of_image("elsewhere.io", "a"), &state).await.unwrap();
+        assert!(plain == of_image("elsewhere.io", "a") && note.contains("[registries]"), "{note}");
+        with.ports.lease_programs.clear();
+        let (plain, note) = put(&with, with_command(), &state).await.unwrap();
+        assert!(plain == with_command() && note.contains("without the program"), "{note}");
+        let without = session(&mut World::default(), false);
+        assert_eq!(put(&without, with_command(), &state).await.unwrap(), (with_command(), String::new()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_registry_takes_no_fence_away() {
+        let mut world = World::default();
+        let session = session(&mut world, true);
+        let mut fenced = of_image("r.io", "a");
+        let told = ImageCommand { entrypoint: vec!["/worker".to_owned()], cmd: Vec::new() };
+        start_fence::put(&mut fenced, NAME, |_| Ok(told.clone())).unwrap();
+        let state = applied(&fenced);
+        assert_eq!(put(&session, of_image("r.io", "a"), &state).await.unwrap().0, fenced);
+        assert!(world.script.calls().is_empty(), "nobody is asked");
+        let refused = put(&session, of_image("r.io", "b"), &state).await.unwrap_err();
+        assert!(refused.severity == Severity::Error && refused.summary.contains("would lose"), "{refused:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn nodes_with_different_processors_get_none() {
+        let mut world = World::default();
+        let session = session(&mut world, true);
+        let cluster = world.clusters.cluster("north");
+        world.secrets.keep(&kubeconfig_secret("north"), world.clusters.kubeconfig("north"));
+        let mut state = applied(&with_command());
+        let record = state.resources.values().next().unwrap().clone();
+        let access = Record { kind: "kubeconfig".to_owned(), ..record };
+        state.resources.insert(kubeconfig_address("north"), access);
+        for (processor, is_fenced) in [("amd64", true), ("arm64", false)] {
+            cluster.put(&json!({ "apiVersion": "v1", "kind": "Node",
+                "metadata": { "name": processor, "labels": { "kubernetes.io/arch": processor } } }));
+            let (object, note) = put(&session, with_command(), &state).await.unwrap();
+            assert_eq!(lease::is_held(&object), is_fenced, "{note}");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! The start fence in the containers of a singleton: the program of leases ([`crate::lease`]) starts their command once the
+//! name of their instance allows it, and never ends it. Pure.
+
+use honey_lease::Terms;
+use honey_model::Digest;
+use serde_json::{Map, Value, json};
+
+use crate::{
+    lease::{self, ImageCommand},
+    singleton,
+};
+
+/// Marks a singleton that is to have one.
+pub(crate) const MARK: &str = "honey.dev/start-fence";
+/// What registries told of its images, written by honey: what was applied once does not need them any more.
+pub(crate) const COMMANDS: &str = "honey.dev/image-commands";
+
+/// Whether an object is to have one. No Job is: with the name of another instance in its command it would be another Job.
+pub fn is_wanted(object: &Value) -> bool {
+    singleton::is_moved(object) && object["metadata"]["annotations"][MARK] == "true"
+}
+
+/// Has every container of an object's pods ask below `name` before its command starts. `of_image` as for [`lease::hold`].
+///
+/// # Errors
+/// Why they cannot, for people. The object is then as it was.
+pub fn put(
+    object: &mut Value,
+    name: &str,
+    of_image: impl Fn(&str) -> Result<ImageCommand, String>,
+) -> Result<(), String> {
+    let mut fenced = object.clone();
+    lease::wrap(&mut fenced, &Terms { name: name.to_owned(), seconds: None }, &of_image)?;
+    let mut told = Map::new();
+    for image in lease::images_to_ask(object) {
+        if let (Some(key), Ok(ImageCommand { entrypoint, cmd })) = (key(&image), of_image(&image)) {
+            told.insert(key, json!([entrypoint, cmd]));
+        }
+    }
+    if !told.is_empty() {
+        fenced["metadata"]["annotations"][COMMANDS] = json!(Value::Object(told).to_string());
+    }
+    *object = fenced;
+    Ok(())
+}
+
+/// What an image runs, where an object that got a fence has that from its registry.
+pub fn remembered(object: &Value, image: &str) -> Option<ImageCommand> {
+    let told: Value = serde_json::from_str(object["metadata"]["annotations"][COMMANDS].as_str()?).ok()?;
+    let (entrypoint, cmd) = serde_json::from_value(told.get(key(image)?)?.clone()).ok()?;
+    Some(ImageCommand { entrypoint, cmd })
+}
+
+/// None for an image without a digest: it may run something else tomorrow.
+fn key(image: &str) -> Option<String> {
+    image.contains('@').then(|| Digest::of_bytes(image.as_bytes()).short().to_owned())
+}
+
+/// Has an object do without its fence, and without the program. One with a lease stays as it is.
+pub fn take_away(object: &mut Value) {
+    if is_wanted(object) && !lease::has_lease(object) {
+        lease::take_out(object);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{is_wanted, put, remembered, take_away};
+    use crate::lease::{self, ImageCommand};
+
+    const COMMAND: &str = "/spec/template/spec/containers/0/command";
+
+    fn worker(container: Value) -> Value {
+        let annotations = json!({ "honey.dev/singleton": "true", "honey.dev/start-fence": "true" });
+        json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": { "annotations": annotations },
+            "spec": { "template": { "spec": { "containers": [container] } } } })
+    }
+
+    fn unknown(_: &str) -> Result<ImageCommand, String> {
+        Err("nobody was asked".to_owned())
+    }
+
+    #[test]
+    fn a_fence_is_no_lease_and_can_be_taken_away() {
+        let plain = worker(json!({ "name": "worker", "command": ["/worker"] }));
+        let mut object = plain.clone();
+        assert!(is_wanted(&object));
+        lease::bring(&mut object, "r.io/lease");
+        put(&mut object, "north.example", unknown).unwrap();
+        lease::rename(&mut object, "south.example");
+        let command = json!(["/.honey/lease", "start", "south.example", "--", "/worker"]);
+        assert_eq!(object.pointer(COMMAND), Some(&command));
+        assert!(lease::is_held(&object) && !lease::has_lease(&object));
+        assert_eq!(lease::ends_within(&object), None, "no failover may wait for it");
+        take_away(&mut object);
+        assert_eq!(object, plain);
+
+        lease::hold(&mut object, "north.example", 300, unknown).unwrap();
+        take_away(&mut object);
+        assert!(lease::has_lease(&object));
+    }
+
+    #[test]
+    fn what_a_registry_told_is_kept_for_that_image() {
+        let plain = worker(json!({ "name": "worker", "image": "r.io/a@sha256:1", "args": ["daily"] }));
+        let mut object = plain.clone();
+        assert!(put(&mut object, "n", unknown).is_err());
+        assert_eq!(object, plain);
+        let told = ImageCommand { entrypoint: vec!["/a".to_owned()], cmd: vec!["run".to_owned()] };
+        put(&mut object, "n", |_| Ok(told.clone())).unwrap();
+        assert_eq!(remembered(&object, "r.io/a@sha256:1"), Some(told));
+        assert_eq!(remembered(&object, "r.io/a@sha256:2"), None);
+    }
+}
