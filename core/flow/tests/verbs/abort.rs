@@ -200,7 +200,17 @@ async fn a_claim_that_comes_after_the_abort_is_refused() {
     assert_whole_at(&shop, "north");
 }
 
-/// The same for each record but the last.
+/// It would leave a state in which nobody is active, and no run to go on with.
+#[tokio::test(start_paused = true)]
+async fn a_claim_that_comes_after_the_cutover_was_given_up_is_refused() {
+    let (shop, _) = stopped_after(2).await;
+    let mut read_before = shop.world.store.state();
+    apply::abandon(&process(&shop.world, &shop.config)).await.unwrap();
+    assert_eq!(shop.world.store.save(&mut read_before).await.unwrap_err().code, "HNY0703");
+    assert_all_is_at(&shop, "north");
+}
+
+/// As [`stopped_after`], for each record but the last.
 async fn stopped_after_each_record() -> Vec<(Shop, CutoverPlan)> {
     let mut all = Vec::new();
     for nth in 1..Box::pin(records_of_a_cutover()).await {

@@ -72,16 +72,25 @@ fn nothing_unfinished() -> FlowError {
 ///
 /// # Errors
 /// HNY0384 where there is none, or where it is a run that has to be finished: a cutover that is under way, a drain, a restore.
+/// HNY0703 where a cutover gets under way meanwhile: it stays unfinished then.
 pub async fn abandon(session: &Session) -> Result<String, FlowError> {
     let lock = session.ports.store.lock("apply --abandon").await?;
     let result = async {
         let store = session.ports.store.as_ref();
         let name = store.unsealed().await?.ok_or_else(nothing_unfinished)?;
+        // Before the run is judged: what is written since then is not written over.
+        let read = store.load().await;
         let ending = ending(store, &name).await;
         if !ending.can_be_given_up {
             let text = format!("the run `{name}` is not given up half-way");
             let finding = Diagnostic::error(codes::NOTHING_TO_RESUME, text).with_help(ending.describe());
             return Err(FlowError::refused(finding));
+        }
+        if ending.kind == RunKind::Cutover
+            && let Some(mut state) = read?
+        {
+            // As it is. The claim of whoever began the move, and was only frozen, is refused then as one from an older state.
+            store.save(&mut state).await?;
         }
         unfinished::abandon(session, &name, "given up with `honey apply --abandon`").await?;
         Ok(name)
