@@ -30,6 +30,9 @@ pub struct DnsSwap {
     /// HNY0192 for each record at these names that nobody manages: it goes on leading where it does.
     #[serde(skip)]
     pub unmanaged: Vec<Diagnostic>,
+    /// Instances that a failover gave up without raising their start fence: it is raised, also where no name moves.
+    #[serde(skip)]
+    pub unfenced: Vec<String>,
 }
 
 /// Reads who is active and where the names lead, and plans what differs. Changes nothing.
@@ -62,7 +65,9 @@ pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> 
                     Some(names) => elsewhere(session, &state, from, names).await.0,
                     None => Vec::new(),
                 };
-                return Ok(DnsSwap { from: from.to_owned(), to: to.to_owned(), dns, left_behind, unmanaged });
+                let (from, to) = (from.to_owned(), to.to_owned());
+                let unfenced = start_fence::unfenced(&state);
+                return Ok(DnsSwap { from, to, dns, left_behind, unmanaged, unfenced });
             }
             Ok(None) => break,
             Err(error) => first = first.or(Some(error)),
@@ -75,18 +80,28 @@ pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> 
 }
 
 /// Moves the names in one transaction and reads them again. A start fence that a failover could not raise is raised before.
-/// Nothing is asked where there are no names.
+/// Nothing is asked where there is neither to do.
 ///
 /// # Errors
 /// A fault of the DNS plugin, or HNY0816 where a name changed since [`prepare`].
 pub async fn run(session: &Session, swap: &DnsSwap) -> Result<(), FlowError> {
-    if swap.dns.swaps.is_empty() {
+    if swap.dns.swaps.is_empty() && swap.unfenced.is_empty() {
         return Ok(());
     }
     let lock = session.ports.store.lock("dns swap").await?;
-    let started = Instant::now();
     let result = async {
         start_fence::raise_missing(session).await?;
+        if swap.dns.swaps.is_empty() { Ok(()) } else { move_names(session, swap).await }
+    }
+    .await;
+    lock.release().await?;
+    result
+}
+
+/// Under a held lock. The history says how it ended.
+async fn move_names(session: &Session, swap: &DnsSwap) -> Result<(), FlowError> {
+    let started = Instant::now();
+    let result = async {
         swap_names(session, &swap.dns).await?;
         verify_names(session, &swap.dns).await
     }
@@ -94,6 +109,5 @@ pub async fn run(session: &Session, swap: &DnsSwap) -> Result<(), FlowError> {
     .map_err(FlowError::from);
     let (way, detail) = (format!("{} → {}", swap.from, swap.to), format!("{} names", swap.dns.swaps.len()));
     history::note(session, history::entry("dns swap", &way, detail, started, &result)).await;
-    lock.release().await?;
     result
 }

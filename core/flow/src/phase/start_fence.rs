@@ -165,12 +165,16 @@ pub(crate) async fn raise_alone(session: &Session, instance: &str) {
 /// # Errors
 /// Where the state cannot be read.
 pub(crate) async fn raise_missing(session: &Session) -> Result<(), Fault> {
-    let state = session.state().await?;
-    let is_open = |name: &&String| is_silenced(&state, name) && ups(&state, name).contains(&false);
-    for instance in state.silenced.keys().filter(is_open) {
-        raise_alone(session, instance).await;
+    for instance in unfenced(&session.state().await?) {
+        raise_alone(session, &instance).await;
     }
     Ok(())
+}
+
+/// The instances that were given up and whose fence is not wholly up, by what is recorded.
+pub(crate) fn unfenced(state: &State) -> Vec<String> {
+    let is_open = |name: &&String| is_silenced(state, name) && ups(state, name).contains(&false);
+    state.silenced.keys().filter(is_open).cloned().collect()
 }
 
 /// Lets the cluster of an instance start again, and records that. Idempotent; nothing is asked where it has no fence.

@@ -1,10 +1,14 @@
 //! The names alone.
 
-use honey_fakes::Shop;
+use honey_fakes::{ANY, Shop, passing};
 use honey_flow::action::dns_swap;
+use honey_lowering::{FENCED, MAY_START};
 use honey_ports::store::StateStore as _;
 
-use crate::support::{code, process};
+use crate::{
+    failover::{START, fail_over, source_is_cut_off, with_start_fence},
+    support::{code, process},
+};
 
 /// An instance that was never built has no addresses; names that are gone lead there as much as anywhere.
 #[tokio::test(start_paused = true)]
@@ -29,6 +33,27 @@ async fn that_somebody_moved_the_names_alone_is_remembered() {
     let noted = shop.world.store.history(9).await.unwrap();
     let ways: Vec<_> = noted.iter().map(|one| (one.what.as_str(), one.instance.as_str())).collect();
     assert_eq!(ways, [("dns swap", "north → south")], "nothing moved the second time");
+}
+
+/// Their vendor's API was down during the failover, and somebody moved them in its console.
+#[tokio::test(start_paused = true)]
+async fn a_fence_that_a_failover_left_open_is_raised_also_where_no_name_has_to_move() {
+    let shop = Shop::new(1);
+    with_start_fence(&shop);
+    source_is_cut_off(&shop);
+    shop.world.script.before("plugin names", ANY, ANY).always().fail(passing());
+    fail_over(&shop).await.unwrap();
+    shop.world.script.clear();
+    shop.names.set_name("www.shop.example", &["192.0.2.21"]);
+    assert_eq!(shop.names.name(START), [MAY_START]);
+
+    let session = process(&shop.world, &shop.config);
+    let swap = dns_swap::prepare(&session, "south").await.unwrap();
+    assert!(swap.dns.swaps.is_empty(), "{swap:?}");
+    dns_swap::run(&session, &swap).await.unwrap();
+    assert_eq!(shop.names.name(START), [FENCED]);
+    assert!(dns_swap::prepare(&session, "south").await.unwrap().unfenced.is_empty(), "it is recorded");
+    assert_eq!(shop.world.store.history(1).await.unwrap()[0].what, "failover", "no name has moved");
 }
 
 #[tokio::test(start_paused = true)]
