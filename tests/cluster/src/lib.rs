@@ -13,6 +13,7 @@
 //! | `image` | images made of programs, handed to machines or pushed to a registry |
 //! | `application` | those of the stack that comes with honey |
 //! | `registry` | a real registry that machines pull from |
+//! | `names` | a zone outside of the clusters: its vendor, and its name server |
 //! | `traefik` | what k3s has in each cluster for Traefik |
 //! | `visitor` | a client who asks for a page all the time |
 //! | `loopback` | an API without machines, for thousands of objects |
@@ -27,6 +28,7 @@ pub mod guide;
 pub mod image;
 mod loopback;
 mod mirror;
+mod names;
 pub mod operator;
 pub mod parity;
 pub mod pods;
@@ -39,6 +41,7 @@ pub mod worker;
 pub use application::Application;
 pub use certificate::make_certificate;
 pub use loopback::Loopback;
+pub use names::Names;
 pub use operator::{Operator, Ran};
 pub use test_cluster::TestCluster;
 pub use visitor::Visitor;

@@ -3,16 +3,9 @@
 //!
 //! Whether two workers ever ran is judged by what they wrote. The shortest lease still takes minutes of waiting, so this is
 //! left to the profile `drill`. It takes the image that `cargo xtask image` writes.
-//!
-//! | File | What it does |
-//! |---|---|
-//! | `names` | the zone that leases are asked of: its vendor, and its name server |
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 #![allow(clippy::print_stdout, reason = "what a failure leaves behind")]
-
-#[path = "lease/names.rs"]
-mod names;
 
 use std::{
     fs,
@@ -22,11 +15,10 @@ use std::{
 
 use honey_boxes::TestBox;
 use honey_cluster_tests::{
-    TestCluster, WorkerLog,
+    Names, TestCluster, WorkerLog,
     test_cluster::{step, until},
     worker::Life,
 };
-use names::Names;
 
 /// The shortest that the configuration takes.
 const LEASE: Duration = Duration::from_secs(30);

@@ -14,11 +14,21 @@ use std::{
     time::{Duration, Instant},
 };
 
-use honey_cluster_tests::{Operator, TestCluster, test_cluster::until};
-use serde_json::Value;
+use honey_lab::{Effect, FaultRule};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::{
+    operator::Operator,
+    test_cluster::{TestCluster, until},
+};
 
 /// The zone that the lab's vendor has.
 const ZONE: &str = "myhoneydue.com";
+/// The public names in it.
+const PUBLIC: [&str; 2] = ["www", "api"];
+/// What the lab calls that vendor.
+const VENDOR: &str = "cloudflare";
 /// Whom the kubelet has pods ask.
 const CLUSTER_DNS: &str = "10.43.0.10";
 /// How old the name server's records may be: the vendor takes four requests a second.
@@ -26,34 +36,69 @@ const FRESH: Duration = Duration::from_secs(1);
 /// Length of a packet's header.
 const HEADER: usize = 12;
 
-pub(crate) struct Names {
+/// The vendor and the name server. The vendor is gone when this is dropped.
+pub struct Names {
     vendor: Vendor,
     questions: Arc<AtomicUsize>,
-    _lab: Lab,
+    lab: Lab,
 }
 
 impl Names {
     /// Starts both, and puts the zone into the configuration. The clusters have no name server of their own: what pods send
     /// to that goes out by their machine's cable, as it would be forwarded.
-    pub(crate) fn serve(cluster: &TestCluster) -> Self {
-        let (lab, vendor) = Vendor::start(&cluster.operator);
+    ///
+    /// # Panics
+    /// When one cannot be started.
+    pub fn serve(cluster: &TestCluster) -> Self {
+        let lab = Lab::start(&cluster.operator);
+        let vendor = Vendor::of(&lab);
         vendor.configure(&cluster.operator);
         let (address, _) = cluster.boxes.operator();
-        let socket = UdpSocket::bind((address.as_str(), 53)).unwrap();
+        let socket = UdpSocket::bind((address.as_str(), 53)).expect("the port of name servers");
         let questions = Arc::new(AtomicUsize::new(0));
         let (asked, counted) = (vendor.clone(), Arc::clone(&questions));
         thread::spawn(move || answer_for_ever(&socket, &asked, &counted));
         cluster.let_pods_out();
         for machine in cluster.boxes.iter() {
-            machine.write("/etc/resolv.conf", format!("nameserver {address}\n")).unwrap();
+            machine.write("/etc/resolv.conf", format!("nameserver {address}\n")).expect("a file");
             let rule = format!("-d {CLUSTER_DNS} -p udp --dport 53 -j DNAT --to-destination {address}");
-            machine.must(&format!("iptables -t nat -A PREROUTING {rule}")).unwrap();
+            machine.must(&format!("iptables -t nat -A PREROUTING {rule}")).expect("a rule");
         }
-        Self { vendor, questions, _lab: lab }
+        Self { vendor, questions, lab }
+    }
+
+    /// The addresses of each public name, out of one answer of the vendor: as they were at one instant.
+    ///
+    /// # Panics
+    /// When the vendor does not tell.
+    pub fn addresses(&self) -> Vec<Vec<String>> {
+        let records = self.vendor.records().expect("the vendor lists its records");
+        let of = |name: &&str| -> Vec<String> {
+            let name = format!("{name}.{ZONE}");
+            let own = records.iter().filter(|record| record["name"] == name.as_str());
+            own.filter_map(|record| record["content"].as_str().map(str::to_owned)).collect()
+        };
+        PUBLIC.iter().map(of).collect()
+    }
+
+    /// This befalls the next change of records, whoever sends it.
+    ///
+    /// # Panics
+    /// When the lab does not take that.
+    pub fn disturb_next_change(&self, effect: Effect) {
+        self.lab.faults("POST", &json!(FaultRule::new(VENDOR, effect).path("/batch")).to_string());
+    }
+
+    /// Nothing befalls them any more.
+    ///
+    /// # Panics
+    /// When the lab does not take that.
+    pub fn clear_faults(&self) {
+        self.lab.faults("DELETE", "");
     }
 
     /// For whoever looks at a failure.
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let mut text = format!("{} questions were answered\n", self.questions.load(Ordering::Relaxed));
         for record in self.vendor.records().unwrap_or_default() {
             text += &format!("{} {} {}\n", record["name"], record["type"], record["content"]);
@@ -63,12 +108,53 @@ impl Names {
 }
 
 /// Runs until it is dropped.
-struct Lab(Child);
+struct Lab {
+    process: Child,
+    /// Address and port of its control API.
+    control: String,
+    /// In no operator's home: colleagues get a copy of that.
+    folder: TempDir,
+}
+
+impl Lab {
+    fn start(operator: &Operator) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        let process = operator.begin(&["lab", "up", "--directory", &folder.path().display().to_string()]);
+        let mut lab = Self { process, control: String::new(), folder };
+        until("the lab has written its last file", || {
+            assert_eq!(lab.process.try_wait().expect("a process"), None, "`honey lab up` has ended");
+            lab.read("honey.toml").map(drop)
+        });
+        lab.control = lab.host("/control");
+        lab
+    }
+
+    fn read(&self, name: &str) -> Result<String, String> {
+        fs::read_to_string(self.folder.path().join(name)).map_err(|error| error.to_string())
+    }
+
+    /// Address and port of what `lab.json` names at this place.
+    fn host(&self, pointer: &str) -> String {
+        let about: Value = serde_json::from_str(&self.read("lab.json").expect("a file")).expect("JSON");
+        let origin = about.pointer(pointer).and_then(Value::as_str);
+        origin.and_then(|origin| origin.strip_prefix("http://")).expect("an origin").to_owned()
+    }
+
+    fn faults(&self, method: &str, body: &str) {
+        let (host, length) = (&self.control, body.len());
+        let request = format!(
+            "{method} /faults HTTP/1.0\r\nhost: {host}\r\ncontent-type: application/json\r\n\
+             content-length: {length}\r\n\r\n{body}"
+        );
+        let answer = exchange(host, &request).expect("the lab answers");
+        assert_eq!(answer.split(' ').nth(1), Some("204"), "{answer}");
+    }
+}
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
 }
 
@@ -82,27 +168,18 @@ struct Vendor {
 }
 
 impl Vendor {
-    fn start(operator: &Operator) -> (Lab, Self) {
-        let folder = operator.home().join("lab");
-        let mut lab = Lab(operator.begin(&["lab", "up", "--directory", folder.to_str().unwrap()]));
-        let read = |name: &str| fs::read_to_string(folder.join(name)).map_err(|error| error.to_string());
-        until("the lab has written its last file", || {
-            assert_eq!(lab.0.try_wait().unwrap(), None, "`honey lab up` has ended");
-            read("honey.toml").map(drop)
-        });
-        let about: Value = serde_json::from_str(&read("lab.json").unwrap()).unwrap();
-        let origin = about["endpoints"]["cloudflare"].as_str().unwrap();
-        let host = origin.strip_prefix("http://").unwrap().to_owned();
-        let token = read("secrets/cloudflare-token").unwrap().trim().to_owned();
+    fn of(lab: &Lab) -> Self {
+        let host = lab.host(&format!("/endpoints/{VENDOR}"));
+        let token = lab.read(&format!("secrets/{VENDOR}-token")).expect("a token").trim().to_owned();
         let vendor = Self { host, token, zone: String::new() };
-        let zone = vendor.list("zones").unwrap()[0]["id"].as_str().unwrap().to_owned();
-        (lab, Self { zone, ..vendor })
+        let zone = vendor.list("zones").expect("its zones")[0]["id"].as_str().expect("an id").to_owned();
+        Self { zone, ..vendor }
     }
 
     fn configure(&self, operator: &Operator) {
         let origin = format!("http://{}", self.host);
         let tables = format!(
-            "[dns]\nplugin = \"cloudflare-dns\"\nzone = \"{ZONE}\"\nnames = [\"www\"]\nproxied = false\n\n\
+            "[dns]\nplugin = \"cloudflare-dns\"\nzone = \"{ZONE}\"\nnames = {PUBLIC:?}\nproxied = false\n\n\
              [secrets]\nnames-token = {{ file = \"names-token\" }}\n\n\
              [plugins.cloudflare-dns]\negress = [\"{origin}\"]\nsettings = {{ endpoint = \"{origin}/client/v4\" }}\n\
              secrets = {{ token = \"names-token\" }}\n\n[plugins.generic-ssh]"
@@ -120,13 +197,19 @@ impl Vendor {
         let request = format!(
             "GET /client/v4/{path} HTTP/1.0\r\nhost: {host}\r\nauthorization: Bearer {token}\r\n\r\n"
         );
-        let mut stream = TcpStream::connect(host.as_str()).ok()?;
-        stream.write_all(request.as_bytes()).ok()?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text).ok()?;
+        let text = exchange(host, &request)?;
         let body: Value = serde_json::from_str(text.split_once("\r\n\r\n")?.1).ok()?;
         body["result"].as_array().cloned()
     }
+}
+
+/// Sends a request of HTTP/1.0; gives back the whole answer.
+fn exchange(host: &str, request: &str) -> Option<String> {
+    let mut stream = TcpStream::connect(host).ok()?;
+    stream.write_all(request.as_bytes()).ok()?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text).ok()?;
+    Some(text)
 }
 
 fn answer_for_ever(socket: &UdpSocket, vendor: &Vendor, questions: &AtomicUsize) {
