@@ -1,11 +1,14 @@
 //! Production moves between two real clusters, there and back. Each time honey is killed or frozen at a durable write,
 //! others scale the worker meanwhile, and one of two operators ends it: by a resume, an abort or a failover. Somebody applies
 //! a fresh clone, puts an old state back, or held the lock in another PID namespace and with another clock. Packets to a
-//! cluster are lost, and the changes of a run come again: at its end, and after the next one.
+//! cluster are lost, and the changes of a run come again: at its end, and after the next one. A change of the public names
+//! is lost, refused, left without an answer, or comes twice.
 //!
 //! Whether two workers ever ran is judged by nothing of honey's. The worker is an application on the library asynq with
 //! its queue in a real Redis: a cron ticks each second, and exactly one email is sent for each tick. It writes down who
-//! ticked where both clusters reach it; the emails are counted in the database.
+//! ticked where both clusters reach it; the emails are counted in the database. Nor does honey say where the names lead: their
+//! vendor, the lab's, is asked after each fault and each command that is to end the cutover. All lead to one cluster then, and
+//! at the end of a run to the one whose worker ticks.
 //!
 //! The clusters are built once, and each run begins where the last one ended. On a slow machine fewer runs are played than
 //! [`RUNS`], and the last line says how many. `HONEY_CUTOVER_RUNS` asks for a number whatever time it takes,
@@ -14,7 +17,7 @@
 //! | File | What it does |
 //! |---|---|
 //! | `story` | what happens in one run |
-//! | `shop` | clusters, operators and the worker; plays a run and judges it |
+//! | `shop` | clusters, operators, names and the worker; plays a run and judges it |
 //! | `bucket` | what happens to the state behind honey's back |
 //! | `messages` | what befalls messages on their way to the clusters |
 //! | `others` | singletons of other kinds, which are judged by what they write |
@@ -63,7 +66,8 @@ fn one_email_for_each_tick_however_a_cutover_ends() {
     shop.has_settled();
     let (minutes, ticks) = (began.elapsed().as_secs() / 60, shop.judge());
     // Not by `println!`: it is to be seen also where the test passes.
-    let line =
-        format!("{played} of {runs} cutovers in {minutes} minutes, {ticks} ticks, never two workers\n");
+    let line = format!(
+        "{played} of {runs} cutovers in {minutes} minutes, {ticks} ticks, never two workers, no names half moved\n"
+    );
     std::io::stderr().write_all(line.as_bytes()).unwrap();
 }

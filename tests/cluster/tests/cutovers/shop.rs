@@ -1,4 +1,4 @@
-//! Two clusters of one server each, two operators who share the state, and a worker that may run only once.
+//! Two clusters of one server each, two operators who share the state, public names, and a worker that may run only once.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +9,7 @@ use std::{
 };
 
 use honey_boxes::TestBox;
-use honey_cluster_tests::{Operator, TestCluster, WorkerLog, test_cluster::until};
+use honey_cluster_tests::{Names, Operator, TestCluster, WorkerLog, test_cluster::until};
 use honey_parts::{Redis, S3};
 
 use crate::{
@@ -34,6 +34,7 @@ pub(crate) struct Shop {
     /// Has the project as it was before its state was shared, and no state.
     stranger: Operator,
     log: WorkerLog,
+    names: Names,
     /// The worker's queue, and the database that has what it sent.
     redis: Redis,
     state: S3,
@@ -46,7 +47,8 @@ impl Shop {
     pub(crate) fn up() -> Self {
         let (cluster, log) = TestCluster::with_worker(2);
         let (redis, state) = (Redis::start(&cluster.boxes.operator().0, "").unwrap(), S3::start().unwrap());
-        cluster.let_pods_out();
+        // Also lets pods out, to their queue.
+        let names = Names::serve(&cluster);
         let operator = &cluster.operator;
         run_mailer(operator, &log, redis.address());
         others::configure(operator);
@@ -60,8 +62,9 @@ impl Shop {
         for instance in INSTANCES {
             operator.honey(&["apply", "--provider", instance, "--yes"]).code(0);
         }
-        let shop = Self { cluster, colleague, stranger, log, redis, state, late: Vec::new() };
+        let shop = Self { cluster, colleague, stranger, log, names, redis, state, late: Vec::new() };
         shop.works(INSTANCES[0]);
+        assert_eq!(shop.led_to(), INSTANCES[0]);
         shop
     }
 
@@ -70,11 +73,15 @@ impl Shop {
     pub(crate) fn play(&mut self, story: &Story, from: &str) -> String {
         let (operator, to) = (&self.cluster.operator, other(from));
         self.make_standby(to);
+        assert_eq!(self.led_to(), from, "a standby gets no name");
         let backup = (story.meanwhile == Meanwhile::RestoresState).then(|| bucket::back_up(&self.state));
         let is_alive = |instance: &str| story.ending != Ending::Failover || instance == to;
         let watched = INSTANCES.into_iter().filter(|one| story.repeats && is_alive(one));
         let before: Vec<_> = watched.map(|one| (one, messages::read(self.machine(one)))).collect();
 
+        if let Some(effect) = &story.names {
+            self.names.disturb_next_change(effect.clone());
+        }
         let write = story.write.to_string();
         let mut arguments = vec!["cutover", to, &write, story.side];
         arguments.extend(story.freezes.then_some("freeze"));
@@ -91,6 +98,7 @@ impl Shop {
             false => honey.wait().unwrap().signal() == Some(9),
         };
         assert!(is_hit, "{}", fs::read_to_string(operator.home().join("victim.log")).unwrap());
+        let led_to = self.led_to();
 
         for (machine, _) in self.cluster.boxes.iter().zip(story.scales).filter(|(_, scales)| *scales) {
             // Whether that is refused is not asked here: only whether it does harm.
@@ -107,6 +115,7 @@ impl Shop {
         if story.ending == Ending::Failover {
             self.machine(from).must("systemctl stop k3s").unwrap();
         }
+        assert_eq!(self.led_to(), led_to, "what others do meanwhile moves no name");
         let who = if story.by_colleague { &self.colleague } else { operator };
         if story.freezes || is_apart {
             let lock = who.document(&["lock", "status"]);
@@ -141,7 +150,9 @@ impl Shop {
             change.is_refused(self.machine(instance));
         }
         self.late = made;
+        self.names.clear_faults();
         self.works(&active);
+        assert_eq!(self.led_to(), active, "the names lead to where the worker runs");
         self.judge();
         active
     }
@@ -194,6 +205,7 @@ impl Shop {
         for command in [&first[..], &resume[..]].into_iter().cycle().take(COMMANDS) {
             let ran = who.honey(command);
             seen += &format!("$ honey {}\n{}exit {}\n", command.join(" "), ran.output(), ran.code);
+            self.led_to();
             // An instance that is dead is nobody's production.
             let active = self.active().filter(|active| ending != Ending::Failover || active == to);
             if let Some(active) = active {
@@ -261,6 +273,18 @@ impl Shop {
         }
     }
 
+    /// The instance that all public names lead to, by their vendor's records and the boxes' own addresses. Fails where they are
+    /// half moved, or one leads anywhere else.
+    #[track_caller]
+    fn led_to(&self) -> &'static str {
+        let names = self.names.addresses();
+        let has_all = |instance: &&str| names.iter().all(|name| *name == [self.machine(instance).ipv4()]);
+        let Some(instance) = INSTANCES.into_iter().find(has_all) else {
+            panic!("the names do not lead to one cluster: {names:?}\n{}", self.names.describe())
+        };
+        instance
+    }
+
     fn machine(&self, instance: &str) -> &TestBox {
         self.cluster.server(if instance == INSTANCES[0] { 1 } else { 2 })
     }
@@ -286,13 +310,14 @@ fn share_state(operators: [&Operator; 2], state: &S3) {
         "[state.bucket]\nname = \"state\"\nendpoint = \"{}\"\naccess-key = \"state-user\"\n\
          secret-key = \"state-secret\"\n\n[state.keys]\nrecipients = {keys:?}\nown = \"state-key\"\n\n\
          [secrets]\nstate-user = {{ file = \"state-user\" }}\nstate-secret = {{ file = \"state-secret\" }}\n\
-         state-key = {{ file = \"honey-key.txt\" }}\n\n[plugins.generic-ssh]",
+         state-key = {{ file = \"honey-key.txt\" }}\n",
         state.endpoint()
     );
     for one in operators {
         one.write("project/state-user", user);
         one.write("project/state-secret", secret);
-        one.edit("[plugins.generic-ssh]", &shared);
+        // The token for the names stands there already.
+        one.edit("[secrets]\n", &shared);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use honey_lab::random::Random;
+use honey_lab::{Effect, random::Random};
 
 /// The two clusters, in the order of their machines.
 pub(crate) const INSTANCES: [&str; 2] = ["home", "away"];
@@ -57,6 +57,8 @@ pub(crate) struct Story {
     pub(crate) repeats: bool,
     /// To which of the [`INSTANCES`] packets are lost, and how many seconds after the ending was typed.
     pub(crate) loses: Option<(&'static str, u64)>,
+    /// What befalls the first change that the vendor of the names gets.
+    pub(crate) names: Option<Effect>,
 }
 
 impl Story {
@@ -83,6 +85,13 @@ impl Story {
         ];
         // A process that is only frozen writes its lock again, and a recovery has to ask the source.
         let others = if freezes || ending == Ending::Failover { &others[..2] } else { &others[..] };
+        let names = [
+            None,
+            Some(Effect::CutBefore),
+            Some(Effect::CutAfter),
+            Some(Effect::DeliveredTwice),
+            Some(Effect::status(500)),
+        ];
         Self {
             write: random.between(1, if ending == Ending::Failover { WRITES_BEFORE_ACTIVE } else { WRITES }),
             side: if coin() { "before" } else { "after" },
@@ -95,6 +104,7 @@ impl Story {
             repeats: coin(),
             loses: (ending != Ending::Failover && coin())
                 .then(|| (INSTANCES[index(INSTANCES.len())], random.between(0, 2))),
+            names: names[index(names.len())].clone(),
         }
     }
 }
@@ -111,6 +121,9 @@ impl fmt::Display for Story {
         }
         if let Some((instance, _)) = self.loses {
             write!(f, ", packets to {instance} lost")?;
+        }
+        if let Some(effect) = &self.names {
+            write!(f, ", {} at the vendor of the names", effect.name())?;
         }
         if self.repeats {
             f.write_str(", changes repeated")?;
