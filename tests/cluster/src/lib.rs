@@ -9,6 +9,7 @@
 //! | `operator` | a home folder, and the programs run from there |
 //! | `worker` | an application whose worker must never run twice |
 //! | `cluster` | what kubectl and etcdctl say about the cluster |
+//! | `agreement` | what honey says of the clusters, beside kubectl |
 //! | `pods` | pods that answer in the place of a workload |
 //! | `image` | images made of programs, handed to machines or pushed to a registry |
 //! | `application` | those of the stack that comes with honey |
@@ -21,6 +22,7 @@
 //! | `guide` | files that GUIDE.md shows |
 //! | `certificate` | what an origin proves itself with |
 
+pub mod agreement;
 mod application;
 mod certificate;
 pub mod cluster;

@@ -126,6 +126,18 @@ impl TestCluster {
         self.operator.edit(last, "]\nagents = [{ address = \"server-2\", user = \"ubuntu\" }]\n");
     }
 
+    /// Changes the guide's configuration to two instances of one server each: `home` is box 1, `away` box 2.
+    ///
+    /// # Panics
+    /// When it has been changed already.
+    pub fn take_a_standby(&self) {
+        let operator = &self.operator;
+        operator.edit("servers = 3\n", "servers = 1\n");
+        operator.edit("    { address = \"server-2\", user = \"ubuntu\" },\n", "");
+        let away = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
+        operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{away}"));
+    }
+
     /// Lets pods reach the machine under the boxes. Outside nobody knows them: they come under their box's address, by
     /// flannel where k3s is the real one.
     ///

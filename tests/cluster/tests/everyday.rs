@@ -5,20 +5,17 @@
 //! | File | What it does |
 //! |---|---|
 //! | `stack` | the stack in the operator's project, and the stores that it needs |
-//! | `agreement` | what honey says of the cluster, beside kubectl |
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 #![allow(clippy::print_stdout, reason = "how many requests there were")]
 
-#[path = "everyday/agreement.rs"]
-mod agreement;
 #[path = "everyday/stack.rs"]
 mod stack;
 
 use std::net::SocketAddr;
 
 use honey_cluster_tests::{
-    Application, Operator, TestCluster, Visitor,
+    Application, Operator, TestCluster, Visitor, agreement,
     image::hand_out,
     test_cluster::{step, until},
     visitor::ask,

@@ -117,10 +117,7 @@ impl Shop {
     fn up() -> Self {
         let (cluster, log) = TestCluster::with_worker(2);
         let operator = &cluster.operator;
-        operator.edit("servers = 3\n", "servers = 1\n");
-        operator.edit("    { address = \"server-2\", user = \"ubuntu\" },\n", "");
-        let away = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
-        operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{away}"));
+        cluster.take_a_standby();
         let lease = format!("[stack.lease]\nseconds = {}\n\n[plugins.generic-ssh]", LEASE.as_secs());
         operator.edit("[plugins.generic-ssh]", &lease);
         // As the worker of the stack that comes with honey: it may do nothing that it does not need.

@@ -52,10 +52,7 @@ impl Shop {
         let operator = &cluster.operator;
         run_mailer(operator, &log, redis.address());
         others::configure(operator);
-        operator.edit("servers = 3\n", "servers = 1\n");
-        operator.edit("    { address = \"server-2\", user = \"ubuntu\" },\n", "");
-        let away = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
-        operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{away}"));
+        cluster.take_a_standby();
         let (colleague, stranger) = (operator.colleague(), operator.colleague());
         share_state([operator, &colleague], &state);
         operator.honey(&["state", "init"]).code(0);
