@@ -132,6 +132,11 @@ impl Catalogue {
         self.plain.is_some()
     }
 
+    /// Whether it is a Helm chart: only that hears the name of its release.
+    pub fn is_chart(&self) -> bool {
+        self.plain == Some(Plain::Chart)
+    }
+
     /// One that honey brings along.
     ///
     /// # Errors

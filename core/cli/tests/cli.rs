@@ -6,6 +6,8 @@
 mod build;
 #[path = "cli/init.rs"]
 mod init;
+#[path = "cli/renderers.rs"]
+mod renderers;
 #[path = "cli/terminal.rs"]
 mod terminal;
 

@@ -8,11 +8,7 @@ use std::{
 
 use honey_catalogue::RenderedObject;
 use honey_lowering::{keys_used_by_pods, pod_of};
-use honey_model::{
-    Diagnostic, ImageReference, codes,
-    kubernetes::{group_of, namespaced},
-    revision::is_job,
-};
+use honey_model::{Diagnostic, ImageReference, codes, kubernetes::group_of, revision::is_job};
 use honey_reach::path_of;
 use honey_rules::{autoscaler, maybe_singleton::may_have_to_be, pages, singleton};
 use serde::Serialize;
@@ -23,8 +19,10 @@ use super::{own_images, place::open};
 /// What was found in a stack.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Proposal {
-    /// The namespace that most of its pods are in, or of its objects where none makes pods; none where these name none.
-    pub namespace: Option<String>,
+    /// The namespace that most of its pods are in, or of its objects where none makes pods.
+    pub namespace: String,
+    /// The release that a Helm chart was rendered as: names of its objects may hold for that one alone. None for other stacks.
+    pub release: Option<String>,
     /// How many objects there are of each kind.
     pub objects: BTreeMap<String, usize>,
     /// The images that containers run, as they are written, by what `[stack.images]` calls them: `web`, the container.
@@ -50,12 +48,18 @@ pub struct SecretKeys {
     pub all: bool,
 }
 
-/// Reads a stack as it would be applied. `source` is what `[stack] source` would say, seen from `base`.
+/// Reads a stack as it would be applied. `source` is what `[stack] source` would say, seen from `base`; `release` is what a
+/// plan would call a chart's, and `namespace` is proposed unless the manifests name another one.
 ///
 /// # Errors
 /// HNY0630 to HNY0643, as a plan has them: what is no stack, cannot be read or rendered; HNY0630 for a stack with a
 /// `catalogue.toml`, which says these things itself.
-pub fn propose(source: &str, base: &Path, name: &str) -> Result<Proposal, Vec<Diagnostic>> {
+pub fn propose(
+    source: &str,
+    base: &Path,
+    release: &str,
+    namespace: &str,
+) -> Result<Proposal, Vec<Diagnostic>> {
     if !source.starts_with("builtin:") && !path_of(base, source).exists() {
         let text = format!("there is no `{source}`");
         return Err(vec![
@@ -68,14 +72,21 @@ pub fn propose(source: &str, base: &Path, name: &str) -> Result<Proposal, Vec<Di
         let help = "name it as `source` under [stack]; `honey validate` says what is missing";
         return Err(vec![Diagnostic::error(codes::CATALOGUE_UNREADABLE, text).with_help(help)]);
     }
-    // Without a namespace, so that only what manifests say is found.
-    Ok(read(&catalogue.released(name, "").for_inspection().render(&BTreeMap::new())?))
+    let render = |namespace: &str| {
+        catalogue.clone().released(release, namespace).for_inspection().render(&BTreeMap::new())
+    };
+    let objects = render(namespace)?;
+    let main = namespace_of(&objects, namespace);
+    // A plan is told the one that is proposed, and whatever names none follows it.
+    let objects = if main == namespace { objects } else { render(&main)? };
+    Ok(Proposal { release: catalogue.is_chart().then(|| release.to_owned()), ..read(&objects, &main) })
 }
 
-fn read(objects: &[RenderedObject]) -> Proposal {
+/// `main` is the namespace that the objects were rendered for.
+fn read(objects: &[RenderedObject], main: &str) -> Proposal {
     let all: Vec<&Value> = objects.iter().map(|object| &object.object).collect();
     let mut proposal = Proposal {
-        namespace: namespace_of(objects),
+        namespace: main.to_owned(),
         images: own_images::as_they_are(all.iter().copied()),
         names: pages::hosts(&all),
         ..Proposal::default()
@@ -117,33 +128,29 @@ fn read(objects: &[RenderedObject]) -> Proposal {
     proposal.secrets = secrets.filter(|(name, _)| !is_brought(name)).collect();
     needed.retain(|name, _| proposal.secrets.contains_key(name) || proposal.pull_secrets.contains_key(name));
     // What names no namespace goes to that of the stack.
-    let main = proposal.namespace.clone().unwrap_or_default();
-    let whole = |namespace: &str| if namespace.is_empty() { main.clone() } else { namespace.to_owned() };
+    let whole = |namespace: &str| if namespace.is_empty() { main.to_owned() } else { namespace.to_owned() };
     let needed =
         needed.into_iter().map(|(name, all)| (name, all.into_iter().map(whole).collect::<BTreeSet<_>>()));
-    proposal.secret_namespaces = needed.filter(|(_, all)| all.iter().any(|one| *one != main)).collect();
+    proposal.secret_namespaces = needed.filter(|(_, all)| all.iter().any(|one| one != main)).collect();
     proposal
 }
 
 /// Where the application is. Others of its objects may have to be elsewhere: settings of the cluster's own parts, or what tells a
-/// monitoring of it.
-fn namespace_of(objects: &[RenderedObject]) -> Option<String> {
+/// monitoring of it. `told` is where those are that name none.
+fn namespace_of(objects: &[RenderedObject], told: &str) -> String {
     let makes_pods = |entry: &RenderedObject| pod_of(&entry.object).is_some();
     let has_pods = objects.iter().any(makes_pods);
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for entry in objects {
-        let (version, kind, namespace, _) = entry.identity();
-        let lives_in_one = !namespace.is_empty() || namespaced(group_of(version), kind) == Some(true);
-        let counts_here = if has_pods { makes_pods(entry) } else { lives_in_one };
-        if counts_here {
+        let (_, _, namespace, _) = entry.identity();
+        if !namespace.is_empty() && (makes_pods(entry) || !has_pods) {
             *counts.entry(namespace).or_default() += 1;
         }
     }
     // Kubernetes keeps these names for itself. Of two others with as many, the one that is said nowhere has to be said here.
     let weight =
-        |(namespace, count): &(&str, usize)| (!namespace.starts_with("kube-"), *count, namespace.is_empty());
-    let (namespace, _) = counts.into_iter().max_by_key(weight)?;
-    (!namespace.is_empty()).then(|| namespace.to_owned())
+        |(namespace, count): &(&str, usize)| (!namespace.starts_with("kube-"), *count, *namespace == told);
+    counts.into_iter().max_by_key(weight).map_or(told, |(namespace, _)| namespace).to_owned()
 }
 
 /// By the group of an operator what stands behind the name of its object in those of the Secrets that it makes; where that
@@ -241,7 +248,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
     fn proposal(manifests: &str) -> Proposal {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("all.yaml"), manifests).unwrap();
-        propose("all.yaml", folder.path(), "shop").unwrap()
+        propose("all.yaml", folder.path(), "project", "told").unwrap()
     }
 
     /// A plan refuses singletons of which two may run.
@@ -290,13 +297,14 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         let others =
             [elsewhere("HelmChartConfig", "kube-system"), elsewhere("ServiceMonitor", "monitoring")].concat();
         let namespace = |manifests: &[&str]| proposal(&manifests.concat()).namespace;
-        assert_eq!(namespace(&[&open, &others]), None);
-        assert_eq!(namespace(&[&reader("web", "shop", "web"), &others]).as_deref(), Some("shop"));
+        assert_eq!(namespace(&[&open, &others]), "told");
+        assert_eq!(namespace(&[&reader("web", "shop", "web"), &others]), "shop");
         let agents = [reader("a", "kube-system", "a"), reader("b", "kube-system", "b")].concat();
-        assert_eq!(namespace(&[&open, &agents]), None, "{agents}");
-        assert_eq!(namespace(&[&agents]).as_deref(), Some("kube-system"));
+        assert_eq!(namespace(&[&open, &agents]), "told", "{agents}");
+        assert_eq!(namespace(&[&agents]), "kube-system");
         let settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n";
-        assert_eq!(namespace(&[settings]).as_deref(), Some("shop"));
+        assert_eq!(namespace(&[settings]), "shop");
+        assert_eq!(namespace(&[&open, &reader("api", "web", "api")]), "told", "of two with as many");
     }
 
     #[test]
@@ -339,12 +347,21 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         let manifests =
             [reader("web", "shop", "web"), reader("api", "shop", "api"), reader("job", "jobs", "job")];
         let found = proposal(&manifests.concat());
-        assert_eq!(found.namespace.as_deref(), Some("shop"));
+        assert_eq!(found.namespace, "shop");
         let namespaces =
             |name: &str| found.secret_namespaces.get(name).map(|all| all.iter().collect::<Vec<_>>());
         assert_eq!(namespaces("web"), None);
         assert_eq!(namespaces("job").unwrap(), ["jobs"]);
         assert_eq!(namespaces("ghcr").unwrap(), ["jobs", "shop"]);
+    }
+
+    #[test]
+    fn what_names_no_namespace_is_in_the_one_that_is_proposed() {
+        let manifests =
+            [reader("web", "shop", "web"), reader("api", "shop", "api"), reader("job", "\"\"", "job")];
+        let found = proposal(&manifests.concat());
+        assert_eq!(found.namespace, "shop");
+        assert!(found.secret_namespaces.is_empty(), "{found:?}");
     }
 
     #[test]
@@ -369,8 +386,8 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("k8s")).unwrap();
         fs::write(folder.path().join("k8s/all.yaml"), MANIFESTS).unwrap();
-        let found = propose("k8s", folder.path(), "shop").unwrap();
-        assert_eq!(found.namespace.as_deref(), Some("shop"));
+        let found = propose("k8s", folder.path(), "project", "told").unwrap();
+        assert_eq!((found.namespace.as_str(), found.release.as_deref()), ("shop", None));
         assert_eq!(found.singletons.iter().collect::<Vec<_>>(), ["celery-beat"]);
         assert_eq!(found.names, ["shop.example", "www.shop.example"]);
         assert_eq!(found.images["beat"], "ghcr.io/acme/shop:1");
@@ -378,6 +395,6 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         assert_eq!(found.secrets.keys().collect::<Vec<_>>(), ["app", "whole"]);
         assert!(found.secrets["whole"].all && found.secrets["whole"].named.is_empty());
         assert!(!found.secrets["app"].all && found.secrets["app"].named.len() == 2);
-        assert_eq!(propose("builtin:honeydue", folder.path(), "x").unwrap_err()[0].code, "HNY0630");
+        assert_eq!(propose("builtin:honeydue", folder.path(), "x", "x").unwrap_err()[0].code, "HNY0630");
     }
 }

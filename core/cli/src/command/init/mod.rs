@@ -208,7 +208,7 @@ fn answers(arguments: &Arguments, path: &Path, folder: &Path, asks: bool) -> Res
     let stack = match &arguments.stack {
         Some(path) => {
             let source = from_here(path, folder)?;
-            let found = propose(&source, folder, &project)
+            let found = propose(&source, folder, &project, &project)
                 .map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
             Some((source, found))
         }
@@ -276,7 +276,7 @@ fn text(answers: &Answers, folder: &Path) -> String {
     let stack = match stack {
         Some((source, found)) => {
             let own = tokens.iter().map(|token| token.name.clone()).collect();
-            let tables = text::tables(source, found, project, own);
+            let tables = text::tables(source, found, Some(project.as_str()), own);
             secrets.push_str(&tables.secrets);
             tables.stack
         }

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, path::Path};
 
 use clap::Args;
 use honey_flow::stack::proposal::propose;
+use honey_reach::path_of;
 
 use super::text;
 use crate::{
@@ -29,12 +30,24 @@ Examples:
   honey stack inspect k8s
   honey stack inspect deploy/chart --json";
 
+/// Release and namespace where no configuration says what the project is called.
+const UNNAMED: &str = "app";
+
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     let (typed, folder) = (arguments.source.as_str(), context.folder()?);
     let is_whole = typed.starts_with("~/") || typed.starts_with("builtin:") || typed.contains("://");
     let source = if is_whole { typed.to_owned() } else { from_here(Path::new(typed), &folder)? };
-    let found =
-        propose(&source, &folder, "stack").map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
-    context.output.show(|_| text::tables(&source, &found, "app", BTreeSet::new()).whole(), &found)?;
+    // One that is not whole yet may be why somebody asks. The tables then say all that they rest on.
+    let config = context.load(None).ok().map(|loaded| loaded.config);
+    let project = config.as_ref().map(|config| config.project.name.as_str());
+    let name = project.unwrap_or(UNNAMED);
+    // Where it is the configuration's stack already, it is read as a plan does.
+    let stack = config.as_ref().and_then(|config| config.stack.as_ref());
+    let stack = stack.filter(|stack| path_of(&folder, &stack.source) == path_of(&folder, &source));
+    let release = stack.and_then(|stack| stack.release.as_deref()).unwrap_or(name);
+    let namespace = stack.map_or(name, |stack| stack.namespace.as_str());
+    let found = propose(&source, &folder, release, namespace)
+        .map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
+    context.output.show(|_| text::tables(&source, &found, project, BTreeSet::new()).whole(), &found)?;
     Ok(Exit::Done)
 }

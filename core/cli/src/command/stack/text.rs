@@ -74,11 +74,11 @@ fn name_in<'a>(host: &'a str, zone: &str) -> Option<&'a str> {
     if name.is_empty() { Some("@") } else { name.strip_suffix('.') }
 }
 
-/// For manifests at `source`. `namespace` is taken where they name none; `taken` are names that `[secrets]` has already.
+/// For manifests at `source`. `project` is its name, where that is known; `taken` are names that `[secrets]` has already.
 pub(in crate::command) fn tables(
     source: &str,
     found: &Proposal,
-    namespace: &str,
+    project: Option<&str>,
     mut taken: BTreeSet<String>,
 ) -> Tables {
     let mut stack = String::new();
@@ -100,7 +100,11 @@ pub(in crate::command) fn tables(
     line(format!("# {}", kinds.join(", ")));
     line("[stack]".to_owned());
     line(format!("source = {}", quoted(source)));
-    line(format!("namespace = {}", quoted(found.namespace.as_deref().unwrap_or(namespace))));
+    line(format!("namespace = {}", quoted(&found.namespace)));
+    // Without this line a plan takes the project's name.
+    if let Some(release) = found.release.as_deref().filter(|release| Some(*release) != project) {
+        line(format!("release = {}", quoted(release)));
+    }
     if !found.singletons.is_empty() {
         let names: Vec<String> = found.singletons.iter().map(|name| quoted(name)).collect();
         line(
@@ -155,8 +159,7 @@ pub(in crate::command) fn tables(
 /// The namespace of a Secret where it is not the stack's, and others that need one of this name too.
 fn places<'a>(found: &'a Proposal, name: &str) -> (Option<&'a str>, Vec<&'a str>) {
     let all = found.secret_namespaces.get(name).into_iter().flatten().map(String::as_str);
-    // Where manifests name none, theirs is told by an empty text.
-    let main = found.namespace.as_deref().unwrap_or_default();
+    let main = found.namespace.as_str();
     let (of_stack, mut others): (Vec<&str>, Vec<&str>) = all.partition(|one| *one == main);
     let own = (of_stack.is_empty() && !others.is_empty()).then(|| others.remove(0));
     (own, others)
@@ -205,7 +208,7 @@ mod tests {
         let keys = |key: &str| SecretKeys { named: BTreeSet::from([key.to_owned()]), all: false };
         let secrets = read.into_iter().map(|(name, key)| (name.to_owned(), keys(key))).collect();
         let found = Proposal { secrets, ..Proposal::default() };
-        let written = tables("k8s", &found, "shop", BTreeSet::from(["hcloud-token".to_owned()]));
+        let written = tables("k8s", &found, None, BTreeSet::from(["hcloud-token".to_owned()]));
         let secrets: toml::Table = written.secrets.parse().unwrap();
         let names: BTreeSet<&str> = secrets.keys().map(String::as_str).collect();
         let expected = ["2fa-key", "app-db-password", "app-db-password-2", "hcloud-token-2"];
@@ -219,7 +222,7 @@ mod tests {
         let keys = |key: &str| SecretKeys { named: BTreeSet::from([key.to_owned()]), all: false };
         let namespaces = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect::<BTreeSet<_>>();
         let found = Proposal {
-            namespace: Some("shop".to_owned()),
+            namespace: "shop".to_owned(),
             secrets: [("web", "A"), ("job", "B")].map(|(name, key)| (name.to_owned(), keys(key))).into(),
             pull_secrets: [("ghcr".to_owned(), "ghcr.io".to_owned())].into(),
             secret_namespaces: [
@@ -229,20 +232,21 @@ mod tests {
             .into(),
             ..Proposal::default()
         };
-        let written = tables("k8s", &found, "app", BTreeSet::new()).stack;
+        let written = tables("k8s", &found, None, BTreeSet::new()).stack;
         let table: toml::Table = written.parse().unwrap();
         let secrets = &table["stack"]["secrets"];
         assert_eq!(secrets["job"]["namespace"].as_str(), Some("jobs"));
         assert!(secrets["job"]["data"].get("B").is_some());
         assert!(secrets["web"].get("namespace").is_none() && secrets["ghcr"].get("namespace").is_none());
         assert!(written.contains("namespace \"jobs\" need it too"), "{written}");
-        // Manifests that name no namespace go to that of the configuration.
-        let open = Proposal {
+        // The stack's own goes first, whatever the others are called.
+        let both = Proposal {
+            namespace: "shop".to_owned(),
             secrets: [("web".to_owned(), keys("A"))].into(),
-            secret_namespaces: [("web".to_owned(), namespaces(&["", "jobs"]))].into(),
+            secret_namespaces: [("web".to_owned(), namespaces(&["jobs", "shop"]))].into(),
             ..Proposal::default()
         };
-        let written = tables("k8s", &open, "app", BTreeSet::new()).stack;
+        let written = tables("k8s", &both, None, BTreeSet::new()).stack;
         assert!(written.contains("namespace \"jobs\" need it too"), "{written}");
         assert_eq!(written.matches("namespace = ").count(), 1, "{written}");
     }

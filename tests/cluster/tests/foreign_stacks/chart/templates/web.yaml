@@ -2,6 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "blog.fullname" . }}-web
+  namespace: {{ .Release.Namespace }}
 spec:
   selector:
     matchLabels:

@@ -2,6 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "blog.fullname" . }}-worker
+  namespace: {{ .Release.Namespace }}
 spec:
   replicas: 1
   selector:

@@ -1,0 +1,78 @@
+//! What `helm`, `kustomize` and `kubectl` are told when a stack is read, and what is proposed by their answers.
+
+use std::{fs, os::unix::fs::PermissionsExt as _};
+
+use super::{Place, VALUES, seen, stdout};
+
+/// Stands for `helm template RELEASE CHART --namespace NAMESPACE`, which takes `default` for an empty one. The chart has a
+/// worker that is called after its release, and writes the namespace that it is told.
+const HELM: &str = r#"echo "apiVersion: apps/v1
+kind: Deployment
+metadata: {name: $2-worker, namespace: ${5:-default}}
+spec:
+  selector: {matchLabels: {app: worker}}
+  template: {metadata: {labels: {app: worker}}, spec: {containers: [{name: worker, image: shop}]}}"
+"#;
+
+fn write(place: &Place, name: &str, text: &str) {
+    let path = place.path().join(name);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, text).unwrap();
+}
+
+fn program(place: &Place, name: &str, script: &str) {
+    let name = format!("bin/{name}");
+    write(place, &name, &format!("#!/bin/sh\n{script}"));
+    fs::set_permissions(place.path().join(name), fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+/// What a command prints on a machine that has no other programs than those of the place.
+fn printed(place: &Place, arguments: &[&str]) -> String {
+    let output = place.command(arguments).env("PATH", place.path().join("bin")).output().unwrap();
+    assert!(output.status.success(), "{}", seen(&output));
+    stdout(&output)
+}
+
+fn with_chart() -> Place {
+    let place = Place::new();
+    write(&place, "chart/Chart.yaml", "apiVersion: v2\nname: blog\nversion: 1.0.0\n");
+    program(&place, "helm", HELM);
+    place
+}
+
+/// The lines of `[stack]` that are no comments.
+fn settings(tables: &str) -> String {
+    let lines = tables.lines().skip_while(|line| *line != "[stack]").skip(1);
+    let lines = lines.take_while(|line| !line.is_empty()).filter(|line| !line.starts_with('#'));
+    lines.collect::<Vec<_>>().join("; ")
+}
+
+#[test]
+fn a_chart_is_proposed_in_the_namespace_and_under_the_name_of_a_new_project() {
+    let place = with_chart();
+    printed(&place, &["init", "--name", "shop", "--stack", "chart"]);
+    let written = fs::read_to_string(place.path().join("honey.toml")).unwrap();
+    assert_eq!(settings(&written), r#"source = "chart"; namespace = "shop"; singletons = ["shop-worker"]"#);
+}
+
+#[test]
+fn a_chart_is_inspected_as_the_release_that_a_plan_makes_of_its_tables() {
+    let place = with_chart();
+    let proposed = || settings(&printed(&place, &["stack", "inspect", "chart"]));
+    let unnamed = r#"source = "chart"; namespace = "app"; release = "app"; singletons = ["app-worker"]"#;
+    assert_eq!(proposed(), unnamed);
+    let of_project = r#"source = "chart"; namespace = "shop"; singletons = ["shop-worker"]"#;
+    let installed = r#"source = "chart"; namespace = "blog"; release = "old"; singletons = ["old-worker"]"#;
+    let stack = |source: &str| {
+        format!("{VALUES}[stack]\nsource = \"{source}\"\nnamespace = \"blog\"\nrelease = \"old\"\n")
+    };
+    for (configuration, expected) in [
+        (VALUES.to_owned(), of_project),
+        (stack("./chart"), installed),
+        (stack("another"), of_project),
+        ("[project".to_owned(), unnamed),
+    ] {
+        write(&place, "honey.toml", &configuration);
+        assert_eq!(proposed(), expected, "{configuration}");
+    }
+}
