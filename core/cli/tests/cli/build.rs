@@ -167,3 +167,31 @@ fn a_client_without_its_daemon_is_no_builder() {
     let output = build(&place, &["web", "--no-push"]);
     assert!(output.status.success() && commands(&place).len() == 1, "{output:?}");
 }
+
+#[test]
+fn buildah_builds_where_it_is_the_only_one_or_is_asked_for() {
+    let place = place();
+    let bin = place.path().join("bin");
+    std::fs::rename(bin.join("docker"), bin.join("buildah")).unwrap();
+    // With a tag nobody asks git, so the machine has nothing else.
+    let run = |more: &[&str]| {
+        let arguments = [&["build", "api", "--tag", "trial"], more].concat();
+        let output = place.command(&arguments).env("PATH", &bin).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    };
+    run(&[]);
+    let image = "registry.example/shop/api:trial";
+    let told = [
+        format!("build --platform linux/arm64 --tag {image} --target api --build-arg GO=1.26 sources"),
+        format!("push {image}"),
+    ];
+    assert_eq!(commands(&place), told);
+
+    // A docker that works, and writes nothing down.
+    std::fs::copy(bin.join("buildah"), bin.join("docker")).unwrap();
+    std::fs::write(bin.join("docker"), "#!/bin/sh\n").unwrap();
+    run(&[]);
+    assert_eq!(commands(&place), told, "docker goes first");
+    run(&["--builder", "buildah"]);
+    assert_eq!(commands(&place)[told.len()..], told);
+}

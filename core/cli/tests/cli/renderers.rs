@@ -76,3 +76,35 @@ fn a_chart_is_inspected_as_the_release_that_a_plan_makes_of_its_tables() {
         assert_eq!(proposed(), expected, "{configuration}");
     }
 }
+
+/// Writes down its name and first word. Where a file `charts` lies beside it, it fails unless it is told to render them.
+const KUSTOMIZE: &str = r#"echo "${0##*/} $1" >> "${0%/*}/told"
+[ "$2" = --help ] && exit
+[ -e "$2/kustomization.yaml" ] || exit 1
+[ -e "${0%/*}/charts" ] && [ "$3" != --enable-helm ] && exit 1
+echo 'apiVersion: v1
+kind: ConfigMap
+metadata: {name: settings}'
+"#;
+
+#[test]
+fn kubectl_renders_a_kustomization_where_there_is_no_kustomize() {
+    let place = Place::new();
+    write(&place, "k8s/kustomization.yaml", "resources: []\n");
+    let asked = || {
+        write(&place, "bin/told", "");
+        let tables = printed(&place, &["stack", "inspect", "k8s"]);
+        assert!(tables.contains("# 1 ConfigMap\n"), "{tables}");
+        fs::read_to_string(place.path().join("bin/told")).unwrap()
+    };
+    program(&place, "kubectl", KUSTOMIZE);
+    assert_eq!(asked(), "kubectl kustomize\n");
+    write(&place, "bin/charts", "");
+    assert_eq!(
+        asked(),
+        "kubectl kustomize\n".repeat(3),
+        "refused, asked for its options, told of the charts"
+    );
+    program(&place, "kustomize", KUSTOMIZE);
+    assert_eq!(asked(), "kustomize build\n".repeat(3));
+}
