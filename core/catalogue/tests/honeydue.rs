@@ -597,6 +597,36 @@ fn traefik_is_neither_asked_nor_reached_without_its_metrics() {
 }
 
 #[test]
+fn the_worker_is_asked_and_reached_only_with_its_metrics() {
+    let parts = |objects: &[RenderedObject]| {
+        let text = named(objects, "ConfigMap", "vmagent-config")["data"]["scrape.yaml"].as_str().unwrap();
+        let config: Value = serde_norway::from_str(text).unwrap();
+        let job = config["scrape_configs"].as_array().unwrap().iter().find(|job| job["job_name"] == "worker");
+        let rules = &named(objects, "NetworkPolicy", "allow-egress-from-vmagent")["spec"]["egress"];
+        let leaves = rules.as_array().unwrap().iter().find(|rule| rule.to_string().contains("\"worker\""));
+        let arrives = of_kind(objects, "NetworkPolicy").find(|one| name(one) == "allow-ingress-to-worker");
+        [job, leaves, arrives].map(Option::<&Value>::cloned)
+    };
+    assert_eq!(parts(&render_with(&[])), [None, None, None]);
+
+    let objects = render_with(&[("worker_metrics", json!(true))]);
+    let [job, leaves, arrives] = parts(&objects).map(Option::unwrap);
+    let pod = |workload: &str| named(&objects, "Deployment", workload)["spec"]["template"].clone();
+    let (worker, vmagent) = (pod("worker"), pod("vmagent"));
+    let port = &worker["spec"]["containers"][0]["ports"][0];
+    let kept = &job["relabel_configs"];
+    assert_eq!(kept[0]["regex"], worker["metadata"]["labels"]["app.kubernetes.io/name"]);
+    assert_eq!(kept[1]["regex"], port["name"]);
+    let admitted = &arrives["spec"]["ingress"][0];
+    assert!(selects(&leaves["to"][0]["podSelector"], &worker["metadata"]["labels"]));
+    assert!(selects(&arrives["spec"]["podSelector"], &worker["metadata"]["labels"]));
+    assert!(selects(&admitted["from"][0]["podSelector"], &vmagent["metadata"]["labels"]));
+    for rule in [&leaves, admitted] {
+        assert_eq!(rule["ports"][0]["port"], port["containerPort"]);
+    }
+}
+
+#[test]
 fn alerts_and_kratos_come_with_their_secrets() {
     let (usual, whole) = (render_with(&[]), whole());
     let usual: BTreeSet<&str> = of_kind(&usual, "Deployment").map(name).collect();
