@@ -43,6 +43,41 @@ fn one_pod_without_logs_keeps_nobody_from_those_of_the_others() {
     assert!(since.contains("--tail=-1") && since.contains("--since=10m"), "all of that time: {since}");
 }
 
+#[test]
+fn logs_are_asked_of_the_pods_of_one_workload_and_shown_as_they_come() {
+    let scene = applied();
+    let path = with_kubectl(&scene, "printf '%s\\n' \"$@\"; echo 'a pod is gone' >&2; exit 3");
+    let logs = |words: &[&str]| {
+        let arguments = [&["logs"], words].concat();
+        Ran::of(scene.command(&arguments).env("PATH", &path).output().unwrap(), &arguments)
+    };
+    let pods = scene.cluster("hetzner").objects("", "pods");
+    let mut labels = pods.iter().map(|pod| &pod["metadata"]["labels"]);
+    let own = labels.find(|labels| labels["app.kubernetes.io/name"] == "web").unwrap();
+    let template = own["pod-template-hash"].as_str().unwrap();
+    let selector =
+        format!("--selector=app.kubernetes.io/name=web,!job-name,pod-template-hash in ({template})");
+    let always = ["logs", "--namespace", "honeydue", selector.as_str(), "--max-log-requests=50"];
+    let always = [&always[..], &["--all-containers", "--prefix", "--ignore-errors"][..]].concat();
+    for (typed, told) in [
+        (&["web"][..], &["--tail=100"][..]),
+        (
+            &["Deployment/web", "-f", "--previous", "--since", "2h", "--tail", "7"][..],
+            &["--tail=7", "--since=2h", "--follow", "--previous"][..],
+        ),
+    ] {
+        let shown = logs(typed).ends(3);
+        assert_eq!(shown.stdout.lines().collect::<Vec<_>>(), [&always[..], told].concat());
+        assert!(shown.stderr.contains("a pod is gone"), "{}", shown.seen());
+    }
+    let unknown = logs(&["wbe"]).ends(1);
+    assert!(
+        unknown.stderr.contains("HNY0617") && !unknown.seen().contains("--selector"),
+        "{}",
+        unknown.seen()
+    );
+}
+
 /// As a script or a service manager ends it: nobody else tells kubectl.
 #[test]
 fn who_ends_honey_ends_the_program_that_it_runs() {
