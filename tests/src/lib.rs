@@ -7,6 +7,7 @@
 //! | `kill_point` | a state store that kills its process at a given durable write |
 //! | `scene` | a lab and the real binary in a folder, for tests of what operators see |
 //! | `foreign_stack` | a stack that is not ours through its days: deployed, changed, rolled back, moved |
+//! | `registry` | artifacts in the lab's registry |
 //! | `frozen` | a scene in a folder, for a later honey to go on with |
 //! | `ready` | scenes that tests begin with, built once |
 //! | `operator` | somebody who types what the last output advises |
@@ -26,6 +27,7 @@ pub mod hosts;
 pub mod kill_point;
 pub mod operator;
 pub mod ready;
+pub mod registry;
 pub mod scene;
 pub mod team;
 pub mod wiring;

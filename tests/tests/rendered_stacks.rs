@@ -15,6 +15,7 @@ use std::{
 use honey_model::Digest;
 use honey_tests::{
     foreign_stack,
+    registry::{NAME, Pusher, push},
     scene::{Ran, Scene},
 };
 use serde_json::{Value, json};
@@ -112,6 +113,14 @@ fn path() -> OsString {
 fn typed(scene: &Scene, arguments: &[&str]) -> Ran {
     let output = scene.command(arguments).env("PATH", path()).stdin(Stdio::null()).output().unwrap();
     Ran::of(output, arguments)
+}
+
+/// What the author of a chart types.
+fn helm(scene: &Scene, arguments: &[&str]) {
+    let mut command = Command::new("helm");
+    command.args(arguments).current_dir(scene.folder()).env("PATH", path()).env("HOME", scene.folder());
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 /// Serves the files of a folder for as long as the test runs.
@@ -281,14 +290,8 @@ fn a_chart_of_a_repository_is_fetched_once_and_by_its_digest() {
     write(&scene.folder().join("chart"), CHART);
     let repository = scene.folder().join("repository");
     fs::create_dir(&repository).unwrap();
-    for arguments in
-        [&["package", "chart", "--destination", "repository"][..], &["repo", "index", "repository"]]
-    {
-        let mut helm = Command::new("helm");
-        helm.args(arguments).current_dir(scene.folder()).env("PATH", path()).env("HOME", scene.folder());
-        let output = helm.output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-    }
+    helm(&scene, &["package", "chart", "--destination", "repository"]);
+    helm(&scene, &["repo", "index", "repository"]);
     let digest = Digest::of_bytes(&fs::read(repository.join("shop-1.0.0.tgz")).unwrap());
     let address = serve(repository.clone());
     let stack = |version: &str| {
@@ -306,4 +309,27 @@ fn a_chart_of_a_repository_is_fetched_once_and_by_its_digest() {
         assert!(planned(&scene).contains(&"shop/ConfigMap/honeydue-settings".to_owned()));
         let _ = fs::remove_dir_all(&repository);
     }
+}
+
+#[test]
+fn a_chart_of_a_registry_is_fetched_by_its_digest_and_installed_with_its_values() {
+    let scene = Scene::start();
+    let chart = scene.folder().join("chart");
+    write(&chart, CHART);
+    // No other run has the same one in its cache.
+    scene.write("chart/README.md", chart.display().to_string());
+    helm(&scene, &["package", "chart"]);
+    fs::remove_dir_all(&chart).unwrap();
+    let digest = push(&scene, Pusher::Helm, fs::read(scene.folder().join("shop-1.0.0.tgz")).unwrap());
+    let stack = |source: &str| json!({"source": source, "namespace": "shop", "parameters": {"colour": "blue", "password": "fixed"}});
+    set(&scene, &stack(&format!("oci://{NAME}")));
+    let pinned = format!("oci://{NAME}@{digest}");
+    let refused = typed(&scene, &["plan", "--json"]).ends(1).seen();
+    assert!(refused.contains("HNY0666") && refused.contains(&pinned), "{refused}");
+    set(&scene, &stack(&pinned));
+    typed(&scene, &["apply", "--yes"]).done();
+    let all = scene.cluster("hetzner").objects("", "configmaps");
+    let settings = all.iter().find(|one| one["metadata"]["name"] == "honeydue-settings").unwrap();
+    assert_eq!(settings["metadata"]["namespace"], "shop");
+    assert_eq!(settings["data"]["colour"], "blue");
 }

@@ -2,15 +2,13 @@
 
 use std::process::Command;
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-use honey_lab::Request;
-use honey_model::Digest;
-use honey_tests::scene::Scene;
+use honey_tests::{
+    registry::{NAME, Pusher, push},
+    scene::Scene,
+};
 use serde_json::json;
 
 use super::own_stack::{SETTINGS, project};
-
-const NAME: &str = "gitea.treytartt.com/admin/stack:1";
 
 /// A folder as `flux push artifact` packs it.
 fn packed(scene: &Scene) -> Vec<u8> {
@@ -18,28 +16,6 @@ fn packed(scene: &Scene) -> Vec<u8> {
     let output = Command::new("tar").args(["-czf", "-", "."]).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     output.stdout
-}
-
-/// Pushes an archive under a tag; the digest that names it from then on.
-fn push(scene: &Scene, archive: Vec<u8>) -> String {
-    let pair = STANDARD.encode(format!("admin:{}", scene.lab().secret("gitea", "password")));
-    let send = |method: &str, path: &str, body: Vec<u8>| {
-        let mut request = Request::new("gitea", method, &format!("/v2/admin/stack/{path}"));
-        request.headers.insert("authorization", format!("Basic {pair}").parse().unwrap());
-        request.body = body.into();
-        assert_eq!(scene.block_on(scene.lab().ask(request)).status, 201, "{path}");
-    };
-    let layer = json!({ "mediaType": "application/vnd.cncf.flux.content.v1.tar+gzip",
-        "digest": Digest::of_bytes(&archive), "size": archive.len() });
-    let config = json!({ "mediaType": "application/vnd.cncf.flux.config.v1+json",
-        "digest": Digest::of_bytes(b"{}"), "size": 2 });
-    let manifest = json!({ "schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-        "config": config, "layers": [layer] });
-    send("POST", &format!("blobs/uploads/?digest={}", Digest::of_bytes(&archive)), archive);
-    let manifest = manifest.to_string().into_bytes();
-    let digest = Digest::of_bytes(&manifest).to_string();
-    send("PUT", "manifests/1", manifest);
-    digest
 }
 
 #[test]
@@ -52,7 +28,7 @@ fn a_stack_in_a_registry_is_fetched_by_its_digest_and_only_once() {
     let missing = scene.honey(&["plan", "--json"]).ends(1).seen();
     assert!(missing.contains("HNY0665") && missing.contains("admin/stack"), "{missing}");
 
-    let digest = push(&scene, packed(&scene));
+    let digest = push(&scene, Pusher::Flux, packed(&scene));
     let warned = scene.honey(&["plan", "--json"]).ends(1).seen();
     assert!(warned.contains("HNY0666") && warned.contains(&format!("{NAME}@{digest}")), "{warned}");
 
@@ -69,7 +45,7 @@ fn a_stack_in_a_registry_is_fetched_by_its_digest_and_only_once() {
     assert!(note.contains("HNY0668"), "it asks nobody: {note}");
     scene.honey(&["plan", "-o", "first.plan"]).done();
     // It is gone, and needed no more.
-    push(&scene, b"something else".to_vec());
+    push(&scene, Pusher::Flux, b"something else".to_vec());
     scene.honey(&["apply", "first.plan"]).done();
     let settings = scene.cluster("hetzner").objects("", "configmaps");
     let settings = settings.iter().find(|one| one["metadata"]["name"] == "settings").expect("it is there");
@@ -84,7 +60,7 @@ fn an_archive_with_a_link_is_not_unpacked() {
     let scene = project(json!({ "source": format!("oci://{NAME}"), "namespace": "shop" }), &[]);
     std::fs::create_dir(scene.folder().join("manifests")).unwrap();
     std::os::unix::fs::symlink("/etc/passwd", scene.folder().join("manifests/a.yaml")).unwrap();
-    let digest = push(&scene, packed(&scene));
+    let digest = push(&scene, Pusher::Flux, packed(&scene));
     scene.edit(NAME, &format!("{NAME}@{digest}"));
     let refused = scene.honey(&["plan", "--json"]).ends(1).seen();
     assert!(refused.contains("HNY0667") && refused.contains("a.yaml` is a link"), "{refused}");
