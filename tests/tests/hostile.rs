@@ -26,7 +26,7 @@ async fn check(plugin: &Plugin) -> Result<Value, Fault> {
 fn caught(fault: &Fault, code: &str, class: FaultClass) {
     assert_eq!((fault.code.as_str(), fault.class), (code, class), "{fault}");
     assert!(fault.message.contains("hostile@6.6.6"), "{fault}");
-    assert!(honey_model::codes::page(&fault.code).is_some(), "{code} has a page");
+    assert!(fault.code.has_page(), "{code} has a page");
 }
 
 #[tokio::test(flavor = "multi_thread")]

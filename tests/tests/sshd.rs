@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use honey_model::{Address, FaultClass, Secret};
+use honey_model::{Address, Code, FaultClass, Secret};
 use honey_ports::{
     CallContext, Event, Progress,
     call::{Cancel, NoCheckpoint},
@@ -367,11 +367,14 @@ async fn what_cannot_be_opened_says_why() {
         (fault.code, fault.class)
     };
     let closed = free_port();
-    assert_eq!(code(&|target| target.port = Some(closed)).await, ("HNY0501".into(), FaultClass::Transient));
+    assert_eq!(
+        code(&|target| target.port = Some(closed)).await,
+        (Code::read("HNY0501"), FaultClass::Transient)
+    );
     let other = sshd.path("other").display().to_string();
     assert_eq!(
         code(&|target| target.identity = Some(other.clone())).await,
-        ("HNY0504".into(), FaultClass::Auth)
+        (Code::read("HNY0504"), FaultClass::Auth)
     );
     assert_eq!(code(&|target| target.address = "honey-test.invalid".into()).await.0, "HNY0503");
     assert_eq!(code(&|target| target.address = "-oProxyCommand=touch /tmp/x".into()).await.0, "HNY0519");

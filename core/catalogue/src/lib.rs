@@ -30,7 +30,7 @@ mod served;
 mod template;
 mod typed;
 
-use honey_model::codes;
+use honey_model::{Code, codes};
 
 pub use archive::{LARGEST_ARCHIVE, unpack};
 pub use declaration::{Declaration, ExpectedSecret, Parameter, ParameterType, Phase, PhaseFile};
@@ -45,26 +45,26 @@ pub use typed::{KNOWN_MINOR, unknown_fields};
 pub const PHASE: &str = "honey.dev/phase";
 
 /// The catalogue cannot be read.
-pub const UNREADABLE: &str = codes::CATALOGUE_UNREADABLE;
+pub const UNREADABLE: Code = codes::CATALOGUE_UNREADABLE;
 /// A parameter is unknown, missing or of another type.
-pub const BAD_PARAMETER: &str = codes::CATALOGUE_BAD_PARAMETER;
+pub const BAD_PARAMETER: Code = codes::CATALOGUE_BAD_PARAMETER;
 /// A template cannot be rendered.
-pub const BAD_TEMPLATE: &str = codes::CATALOGUE_BAD_TEMPLATE;
+pub const BAD_TEMPLATE: Code = codes::CATALOGUE_BAD_TEMPLATE;
 /// A rendered file is not YAML that kubectl reads, or not one that it reads without loss.
-pub const BAD_YAML: &str = codes::MANIFEST_BAD_YAML;
+pub const BAD_YAML: Code = codes::MANIFEST_BAD_YAML;
 /// An object stands twice.
-pub const DUPLICATE: &str = codes::MANIFEST_DUPLICATE;
+pub const DUPLICATE: Code = codes::MANIFEST_DUPLICATE;
 /// A document is not an object.
-pub const NOT_AN_OBJECT: &str = codes::MANIFEST_NOT_AN_OBJECT;
+pub const NOT_AN_OBJECT: Code = codes::MANIFEST_NOT_AN_OBJECT;
 /// A `{#` that is no comment on lines of its own.
-pub const INLINE_COMMENT: &str = codes::TEMPLATE_COMMENT_IN_LINE;
+pub const INLINE_COMMENT: Code = codes::TEMPLATE_COMMENT_IN_LINE;
 /// An object has `generateName` and no name.
-pub const GENERATED_NAME: &str = codes::MANIFEST_GENERATED_NAME;
+pub const GENERATED_NAME: Code = codes::MANIFEST_GENERATED_NAME;
 /// A list of objects cannot be expanded.
-pub const BAD_LIST: &str = codes::MANIFEST_BAD_LIST;
+pub const BAD_LIST: Code = codes::MANIFEST_BAD_LIST;
 /// A number, a boolean or more stands where only a text may.
-pub const NO_TEXT: &str = codes::MANIFEST_NOT_TEXT;
+pub const NO_TEXT: Code = codes::MANIFEST_NOT_TEXT;
 /// A value has another type than its field.
-const MISFIT: &str = codes::MANIFEST_MISFIT;
+const MISFIT: Code = codes::MANIFEST_MISFIT;
 /// No object of its kind can be called so.
-const BAD_NAME: &str = codes::UNUSABLE_OBJECT_NAME;
+const BAD_NAME: Code = codes::UNUSABLE_OBJECT_NAME;

@@ -1,7 +1,7 @@
 //! A file's documents to objects: read by kubectl's rules, lists expanded,
 //! each with what an object needs, or refused with its place.
 
-use honey_model::{Diagnostic, kubernetes::says_secret, text::visible};
+use honey_model::{Code, Diagnostic, kubernetes::says_secret, text::visible};
 use honey_yaml::{Document, Place};
 use serde_json::Value;
 
@@ -96,7 +96,7 @@ impl File<'_> {
     }
 
     /// A finding at a place of the rendered text, shown in the template where that tells.
-    fn at(&self, code: &str, place: Place, message: &str) -> Diagnostic {
+    fn at(&self, code: Code, place: Place, message: &str) -> Diagnostic {
         let text = self.rendered.lines().nth(place.line - 1).unwrap_or_default();
         let (summary, source) = match self.lines.line(place.line) {
             Some(line) => {

@@ -3,6 +3,7 @@
 //! a text may stand.
 
 use honey_model::{
+    Code,
     kubernetes::{group_of, is_object_name, is_own_group},
     text::visible,
 };
@@ -15,7 +16,7 @@ use crate::{
 
 /// Something that is wrong with an object.
 pub(crate) struct Problem {
-    pub(crate) code: &'static str,
+    pub(crate) code: Code,
     /// Where in the object.
     pub(crate) path: Vec<String>,
     pub(crate) message: String,

@@ -19,7 +19,7 @@ pub fn pull_chart(repository: &str, chart: &str, version: &str) -> Result<Vec<u8
     let into = folder.path().to_string_lossy();
     let arguments = ["pull", chart, "--repo", repository, "--version", version, "--destination", &into];
     run(&[("helm", &arguments)], "", "a chart is fetched by `helm`: install it")
-        .map_err(|problem| Diagnostic { code: codes::SOURCE_NOT_FETCHED.to_owned(), ..problem })?;
+        .map_err(|problem| Diagnostic { code: codes::SOURCE_NOT_FETCHED, ..problem })?;
     let archive = fs::read_dir(folder.path()).ok().and_then(|mut files| files.next()?.ok());
     let archive = archive.ok_or_else(|| failed("`helm pull` left no archive".to_owned()))?;
     let (most, mut bytes) = (LARGEST_ARCHIVE << 20, Vec::new());

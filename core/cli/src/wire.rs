@@ -59,7 +59,7 @@ impl From<FlowError> for Failure {
             }
             FlowError::Unhealthy(checks) => {
                 let finding = |check: honey_model::Check| {
-                    let code = check.code.unwrap_or_else(|| codes::CHECK_FAILED.to_owned());
+                    let code = check.code.unwrap_or(codes::CHECK_FAILED);
                     let help = check.help.unwrap_or_else(|| "`honey verify` asks again".to_owned());
                     Diagnostic::error(code, format!("{}: {}", check.subject, check.text)).with_help(help)
                 };

@@ -6,7 +6,7 @@ use std::{
 };
 
 use figment::value::{Dict, Value};
-use honey_model::{Diagnostic, Severity, Source, codes};
+use honey_model::{Code, Diagnostic, Severity, Source, codes};
 
 use crate::{
     document::{Document, Focus},
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The file names a format that this honey does not read.
-const OTHER_FORMAT: &str = codes::UNKNOWN_CONFIG_FORMAT;
+const OTHER_FORMAT: Code = codes::UNKNOWN_CONFIG_FORMAT;
 
 /// What to load and what lies over the file.
 #[derive(Clone, Debug, Default)]

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use honey_model::{Diagnostic, Severity, codes};
+use honey_model::{Code, Diagnostic, Severity, codes};
 
 use crate::{
     document::{Document, Positions},
@@ -58,7 +58,7 @@ pub(crate) fn report(
 
 /// One finding for what is the same mistake at several places, with the other places in words.
 fn fold(findings: Vec<Finding>) -> (Vec<Finding>, Vec<Option<String>>) {
-    let mut seen: HashMap<(String, String), usize> = HashMap::new();
+    let mut seen: HashMap<(Code, String), usize> = HashMap::new();
     let mut kept: Vec<Finding> = Vec::new();
     let mut others: Vec<Vec<String>> = Vec::new();
     for finding in findings {

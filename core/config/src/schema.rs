@@ -681,7 +681,7 @@ impl DiagnosticSettings {
     /// Whether a finding was acknowledged: a warning or a note whose code is named. Never an error.
     pub fn acknowledges(&self, finding: &honey_model::Diagnostic) -> bool {
         finding.severity != honey_model::Severity::Error
-            && self.acknowledge.iter().any(|code| code.eq_ignore_ascii_case(&finding.code))
+            && self.acknowledge.iter().any(|code| code.eq_ignore_ascii_case(finding.code.as_str()))
     }
 }
 

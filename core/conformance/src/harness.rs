@@ -364,7 +364,7 @@ impl Harness {
 /// Whether the host had to end the call.
 pub(crate) fn ended_by_host(fault: &Fault) -> bool {
     matches!(
-        fault.code.as_str(),
+        fault.code,
         codes::PLUGIN_OUT_OF_FUEL
             | codes::PLUGIN_OUT_OF_MEMORY
             | codes::PLUGIN_TIMEOUT

@@ -83,7 +83,7 @@ impl Retry {
 /// Whether a vendor is at work on the object, such as with a backup of a machine: that takes minutes. A plugin's own codes say
 /// that it was one.
 pub(crate) fn is_busy(fault: &Fault) -> bool {
-    fault.class == FaultClass::Locked && fault.code.contains("::")
+    fault.class == FaultClass::Locked && fault.code.is_of_plugin()
 }
 
 /// The operator wanted to stop while this was waiting to be tried again.
@@ -118,7 +118,7 @@ mod tests {
         Retry { attempts: 5, first_wait: Duration::from_micros(10), longest_wait: Duration::from_millis(1) };
 
     fn fault(class: FaultClass) -> Fault {
-        Fault::new(class, "test::fault", "no")
+        Fault::new(class, honey_model::Code::read("test::fault"), "no")
     }
 
     #[test]

@@ -90,7 +90,7 @@ async fn a_step_that_is_done_is_not_done_again_by_the_next_process() {
     let world = World::new(&[]).await;
     let mut first = world.begin().await;
     first.step(DrainStep::Cordon, async { Ok(json!({"was_closed": true})) }).await.unwrap();
-    let broken = Fault::new(FaultClass::Internal, "HNY0599", "away");
+    let broken = Fault::new(FaultClass::Internal, honey_model::codes::SERVER_BY_ANOTHER_ADDRESS, "away");
     assert_eq!(first.step(DrainStep::Evict, async { Err(broken.clone()) }).await, Err(broken));
     assert_eq!(*world.phases.lock().unwrap(), ["cordon it", "evict its pods"]);
     assert_eq!(world.store.records()[0]["kind"], "node-drain");
@@ -150,7 +150,7 @@ async fn how_far_a_run_has_come_counts_from_its_last_beginning() {
     let now = || reached(RUN, &world.store.records()).unwrap();
     let mut procedure = world.begin().await;
     procedure.step(DrainStep::Cordon, async { Ok(Value::Null) }).await.unwrap();
-    let broken = Fault::new(FaultClass::Internal, "HNY0599", "away");
+    let broken = Fault::new(FaultClass::Internal, honey_model::codes::SERVER_BY_ANOTHER_ADDRESS, "away");
     procedure.step(DrainStep::Evict, async { Err(broken) }).await.unwrap_err();
     assert_eq!((now().request, now().step), (drain(), Some("evict pods".to_owned())));
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use honey_model::{Digest, Fault, FaultClass, Size};
+use honey_model::{Code, Digest, Fault, FaultClass, Size};
 use honey_ports::{
     CallContext,
     capability::{
@@ -70,8 +70,13 @@ impl Machine {
 
 impl Vendor {
     fn machine(&mut self, id: &str) -> Result<&mut Machine, Fault> {
-        let missing =
-            || Fault::new(FaultClass::NotFound, "fake::no-machine", format!("there is no machine `{id}`"));
+        let missing = || {
+            Fault::new(
+                FaultClass::NotFound,
+                Code::read("fake::no-machine"),
+                format!("there is no machine `{id}`"),
+            )
+        };
         self.machines.get_mut(id).ok_or_else(missing)
     }
 
@@ -179,7 +184,7 @@ impl FakeCapabilities {
 
     async fn cannot<T>(&self, operation: &'static str) -> Result<T, Fault> {
         let text = format!("{} cannot {operation}", self.port);
-        let refuse = || Err(Fault::new(FaultClass::Unsupported, "fake::unsupported", text));
+        let refuse = || Err(Fault::new(FaultClass::Unsupported, Code::read("fake::unsupported"), text));
         self.script.call(&self.port, operation, "", refuse).await
     }
 }

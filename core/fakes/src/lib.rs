@@ -50,14 +50,14 @@ pub use shop::Shop;
 pub use store::{FakeStore, Full};
 pub use world::World;
 
-use honey_model::{Fault, FaultClass};
+use honey_model::{Code, Fault, FaultClass};
 
 /// A fault that may pass by itself.
 pub fn passing() -> Fault {
-    Fault::new(FaultClass::Transient, "fake::passing", "no answer this time")
+    Fault::new(FaultClass::Transient, Code::read("fake::passing"), "no answer this time")
 }
 
 /// A fault that repeating does not help.
 pub fn for_good() -> Fault {
-    Fault::new(FaultClass::Forbidden, "fake::for-good", "this is not allowed")
+    Fault::new(FaultClass::Forbidden, Code::read("fake::for-good"), "this is not allowed")
 }

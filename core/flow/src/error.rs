@@ -1,6 +1,6 @@
 //! What can go wrong in an action, as the edge renders it.
 
-use honey_model::{Address, Check, Diagnostic, Fault, FaultClass, codes};
+use honey_model::{Address, Check, Code, Diagnostic, Fault, FaultClass, codes};
 use honey_plan::Operation;
 
 /// An action that did not do what it was asked for.
@@ -73,11 +73,10 @@ impl FlowError {
 /// Codes of the configuration and of the command line, and those of the planner
 /// that only an edit of the configuration fixes: a cycle, a missing dependency,
 /// an unknown kind, one object wanted twice, a name that nothing has; and a secret that is not where the configuration says.
-fn is_usage(code: &str) -> bool {
-    code.starts_with("HNY01")
-        || code.starts_with("HNY09")
+fn is_usage(code: &Code) -> bool {
+    code.is_of_input()
         || matches!(
-            code,
+            *code,
             codes::DEPENDENCY_CYCLE
                 | codes::MISSING_DEPENDENCY
                 | codes::UNKNOWN_KIND

@@ -210,7 +210,7 @@ async fn what_a_controller_looks_after_waits_until_that_answers() {
     apply(&HoneyDriver::new(&shop.world.ports()), KUBE_OBJECT, &desired).await.unwrap();
     assert_eq!(shop.world.script.objects("cluster north", "apply"), ["Issuer/tls"; 3]);
     for code in [codes::API_FAILS, codes::WEBHOOK_SILENT] {
-        let silent = || Fault::new(FaultClass::Transient, code, "its webhook does not answer");
+        let silent = || Fault::new(FaultClass::Transient, code.clone(), "its webhook does not answer");
         let shop = Shop::new(1);
         shop.world.script.before("cluster north", "apply", "Issuer/tls").fail(silent());
         apply(&HoneyDriver::new(&shop.world.ports()), KUBE_OBJECT, &desired).await.unwrap();

@@ -75,7 +75,7 @@ async fn applied(kind: &str, others: usize) -> Result<String, String> {
     };
     let context = context(&["north", kind, name]);
     let applied = HoneyDriver::new(&world.ports()).apply(&context, request).await;
-    applied.map_err(|fault| fault.code)?;
+    applied.map_err(|fault| fault.code.to_string())?;
     let steps = host.steps();
     let config = steps.iter().find_map(|step| match step {
         Step::File { path, content: Content::Secret(text), .. } if path == CONFIG_PATH => text.expose_str(),

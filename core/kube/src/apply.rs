@@ -152,7 +152,7 @@ async fn cleared(
     patch: &Value,
 ) -> Result<Option<Value>, Fault> {
     match access.found(context, &Call::send(what, Method::PATCH, path, STRATEGIC, patch)).await {
-        Err(fault) if [fault::REFUSED, fault::IMMUTABLE].contains(&fault.code.as_str()) => Ok(None),
+        Err(fault) if [fault::REFUSED, fault::IMMUTABLE].contains(&fault.code) => Ok(None),
         outcome => outcome,
     }
 }

@@ -3,56 +3,56 @@
 use std::{error::Error, time::Duration};
 
 use honey_model::{
-    Fault, FaultClass, VendorError, codes,
+    Code, Fault, FaultClass, VendorError, codes,
     text::{listed, visible},
 };
 use honey_ports::cluster::FieldOwner;
 use kube::core::Status;
 
 /// No server answered.
-pub(crate) const UNREACHABLE: &str = honey_ports::cluster::UNREACHABLE;
+pub(crate) const UNREACHABLE: Code = honey_ports::cluster::UNREACHABLE;
 /// The API does not accept our credentials.
-pub(crate) const UNAUTHORIZED: &str = codes::API_UNAUTHORIZED;
+pub(crate) const UNAUTHORIZED: Code = codes::API_UNAUTHORIZED;
 /// The API knows us and refuses.
-pub(crate) const FORBIDDEN: &str = codes::API_FORBIDDEN;
+pub(crate) const FORBIDDEN: Code = codes::API_FORBIDDEN;
 /// The server is not who it should be.
-pub(crate) const TLS: &str = codes::API_WRONG_CERTIFICATE;
+pub(crate) const TLS: Code = codes::API_WRONG_CERTIFICATE;
 /// The kubeconfig cannot be used.
-pub(crate) const KUBECONFIG: &str = codes::KUBECONFIG_UNUSABLE;
+pub(crate) const KUBECONFIG: Code = codes::KUBECONFIG_UNUSABLE;
 /// The API has no such kind.
-pub(crate) const UNKNOWN_KIND: &str = codes::API_UNKNOWN_KIND;
+pub(crate) const UNKNOWN_KIND: Code = codes::API_UNKNOWN_KIND;
 /// Another manager owns fields.
-pub(crate) const CONFLICT: &str = codes::API_CONFLICT;
+pub(crate) const CONFLICT: Code = codes::API_CONFLICT;
 /// The API refuses the object.
-pub(crate) const REFUSED: &str = codes::API_REFUSED_OBJECT;
+pub(crate) const REFUSED: Code = codes::API_REFUSED_OBJECT;
 /// Not ready in the time given.
-pub(crate) const NOT_READY: &str = codes::OBJECT_NOT_READY;
+pub(crate) const NOT_READY: Code = codes::OBJECT_NOT_READY;
 /// Failed for good.
-pub(crate) const FAILED: &str = codes::OBJECT_FAILED;
+pub(crate) const FAILED: Code = codes::OBJECT_FAILED;
 /// Not gone in the time given.
-pub(crate) const NOT_GONE: &str = codes::OBJECT_NOT_GONE;
+pub(crate) const NOT_GONE: Code = codes::OBJECT_NOT_GONE;
 /// The API itself fails.
-pub(crate) const API_FAILS: &str = codes::API_FAILS;
+pub(crate) const API_FAILS: Code = codes::API_FAILS;
 /// The answer cannot be understood.
-pub(crate) const MALFORMED: &str = codes::API_ANSWER_MALFORMED;
+pub(crate) const MALFORMED: Code = codes::API_ANSWER_MALFORMED;
 /// An object without apiVersion, kind or name.
-pub(crate) const NOT_AN_OBJECT: &str = codes::NOT_AN_OBJECT;
+pub(crate) const NOT_AN_OBJECT: Code = codes::NOT_AN_OBJECT;
 /// A field that cannot change.
-pub(crate) const IMMUTABLE: &str = honey_ports::cluster::IMMUTABLE;
+pub(crate) const IMMUTABLE: Code = honey_ports::cluster::IMMUTABLE;
 /// The cluster's guard refuses a second singleton.
-pub(crate) const GUARDED: &str = honey_ports::cluster::GUARDED;
+pub(crate) const GUARDED: Code = honey_ports::cluster::GUARDED;
 /// The namespace is on its way out.
-pub(crate) const TERMINATING: &str = codes::NAMESPACE_TERMINATING;
+pub(crate) const TERMINATING: Code = codes::NAMESPACE_TERMINATING;
 /// etcd is full and read-only.
-const ETCD_FULL: &str = codes::ETCD_FULL;
+const ETCD_FULL: Code = codes::ETCD_FULL;
 /// The disk of a node is full.
-const DISK: &str = codes::NODE_DISK_FULL;
+const DISK: Code = codes::NODE_DISK_FULL;
 /// The API could not ask a webhook.
-const WEBHOOK: &str = codes::WEBHOOK_SILENT;
+const WEBHOOK: Code = codes::WEBHOOK_SILENT;
 /// No such object.
-pub(crate) const MISSING: &str = codes::NO_SUCH_OBJECT;
+pub(crate) const MISSING: Code = codes::NO_SUCH_OBJECT;
 /// The operator asked to stop.
-pub(crate) const CANCELED: &str = codes::API_CALL_CANCELED;
+pub(crate) const CANCELED: Code = codes::API_CALL_CANCELED;
 
 /// What the kernel says of a full disk.
 const NO_SPACE: &str = "no space left on device";
@@ -203,7 +203,7 @@ pub(crate) fn passes(status: &Status) -> bool {
 }
 
 /// An object that did not come up, with all that is known of it. Where that tells of a full disk, the disk is the reason.
-pub(crate) fn not_up(class: FaultClass, code: &str, text: String, help: &str) -> Fault {
+pub(crate) fn not_up(class: FaultClass, code: Code, text: String, help: &str) -> Fault {
     match DISK_FULL.iter().any(|words| text.contains(words)) {
         true => Fault::new(class, DISK, text).with_help(DISK_FULL_HELP),
         false => Fault::new(class, code, text).with_help(help),
@@ -435,8 +435,15 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_the_reason_why_pods_do_not_come_up() {
-        let code =
-            |why: &str| not_up(FaultClass::Conflict, "HNY0610", format!("api failed: {why}"), "fix it").code;
+        let code = |why: &str| {
+            not_up(
+                FaultClass::Conflict,
+                honey_model::Code::read("HNY0610"),
+                format!("api failed: {why}"),
+                "fix it",
+            )
+            .code
+        };
         for why in [
             "last event: Evicted: The node was low on resource: ephemeral-storage. Threshold quantity: 1Gi",
             "last event: FailedScheduling: 0/1 nodes are available: 1 node(s) had untolerated taint \

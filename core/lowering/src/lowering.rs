@@ -1,7 +1,7 @@
 //! What lowering needs, and the desired state while it is put together.
 
 use honey_config::{Config, schema::Instance};
-use honey_model::{Active, Address, Desired, Diagnostic, Resource, codes};
+use honey_model::{Active, Address, Code, Desired, Diagnostic, Resource, codes};
 use honey_ports::capability::EdgeRanges;
 use honey_reach::connect::SshSettings;
 use serde_json::Value;
@@ -71,7 +71,7 @@ impl<'a> Lowering<'a> {
         }
     }
 
-    pub(super) fn problem(&mut self, code: &str, text: impl Into<String>, origin: &str) {
+    pub(super) fn problem(&mut self, code: Code, text: impl Into<String>, origin: &str) {
         self.problems.push(Diagnostic::error(code, text).at(origin));
     }
 

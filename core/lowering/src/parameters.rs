@@ -189,7 +189,7 @@ mod tests {
         let mut parameters = [("p".to_owned(), json!(written))].into();
         let hidden = hide(&mut parameters);
         let mut object = template(parameters["p"].as_str().unwrap());
-        fill(&config(), &hidden, &mut object).map(|()| object).map_err(|refused| refused.code)
+        fill(&config(), &hidden, &mut object).map(|()| object).map_err(|refused| refused.code.to_string())
     }
 
     #[test]

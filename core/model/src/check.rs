@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Diagnostic, Fault, Severity, codes};
+use crate::{Code, Diagnostic, Fault, Severity, codes};
 
 /// How a check ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Check {
     pub text: String,
     /// The code of what is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<String>,
+    pub code: Option<Code>,
     /// The next step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub help: Option<String>,
@@ -52,7 +52,7 @@ impl Check {
     }
 
     /// What was found; or why it is not as it should be, with this code.
-    pub fn judged(subject: impl Into<String>, code: &str, found: Result<String, String>) -> Self {
+    pub fn judged(subject: impl Into<String>, code: Code, found: Result<String, String>) -> Self {
         match found {
             Ok(text) => Self::ok(subject, text),
             Err(text) => Self::found(subject, Diagnostic::error(code, text)),
@@ -88,7 +88,7 @@ impl Check {
 
     /// Whether it has found something wrong. One that nobody could make has found nothing.
     pub fn is_finding(&self) -> bool {
-        self.outcome == Outcome::Failed && self.code.as_deref() != Some(codes::CHECK_NOT_MADE)
+        self.outcome == Outcome::Failed && self.code != Some(codes::CHECK_NOT_MADE)
     }
 }
 
@@ -136,13 +136,13 @@ mod tests {
     fn a_warning_keeps_nobody_from_taking_over_and_the_first_failure_is_named() {
         let mut checks = vec![
             Check::ok("target answers", "v1"),
-            Check::found("names", Diagnostic::warning("HNY0828", "volumes stay")),
+            Check::found("names", Diagnostic::warning(crate::codes::VOLUMES_STAY, "volumes stay")),
         ];
         let ready = StandbyReadiness::of("ovh", &checks);
         assert_eq!((ready.ready, ready.holds, ready.checks, ready.reason), (true, 2, 2, None));
         checks.extend(
             ["2 of 3 nodes are ready", "worker has a pod"]
-                .map(|text| Check::found("target", Diagnostic::error("HNY0824", text))),
+                .map(|text| Check::found("target", Diagnostic::error(crate::codes::PREFLIGHT_FAILED, text))),
         );
         let held = StandbyReadiness::of("ovh", &checks);
         assert_eq!((held.ready, held.holds, held.checks), (false, 2, 4));

@@ -3,12 +3,106 @@
 //! A code is never reused. Adding one: its constant here, and a page `codes/HNYnnnn.md`. Whoever raises it names the
 //! constant, so that a code without a page does not compile.
 
+use std::{cmp::Ordering, fmt};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+/// What a finding is known by, to programs and in `honey explain`: one of the constants here, or what came from outside.
+/// In files and in output it is its text.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Code(Known);
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Known {
+    /// It has a page.
+    Here(&'static str),
+    /// A plugin's, or that of another release in a journal.
+    Elsewhere(Box<str>),
+}
+
+impl Code {
+    /// The code that a plugin or a file names.
+    pub fn read(text: &str) -> Self {
+        match PAGES.binary_search_by(|(code, _)| code.as_str().cmp(text)) {
+            Ok(index) => PAGES[index].0.clone(),
+            Err(_) => Self(Known::Elsewhere(text.into())),
+        }
+    }
+
+    /// `HNY0101`, or with a plugin's id in front: `metal::no-capacity`.
+    pub fn as_str(&self) -> &str {
+        match &self.0 {
+            Known::Here(text) => text,
+            Known::Elsewhere(text) => text,
+        }
+    }
+
+    /// Whether it is one of the constants here.
+    pub fn has_page(&self) -> bool {
+        matches!(self.0, Known::Here(_))
+    }
+
+    /// Whether a plugin has reported it.
+    pub fn is_of_plugin(&self) -> bool {
+        matches!(&self.0, Known::Elsewhere(text) if text.contains("::"))
+    }
+
+    /// Whether it is about what the operator wrote: the configuration, or the command line.
+    pub fn is_of_input(&self) -> bool {
+        matches!(self.0, Known::Here(text) if text.starts_with("HNY01") || text.starts_with("HNY09"))
+    }
+}
+
+impl fmt::Display for Code {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+impl fmt::Debug for Code {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self.as_str(), f)
+    }
+}
+
+impl Ord for Code {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.as_str().cmp(other.as_str())
+    }
+}
+
+impl PartialOrd for Code {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// The text of a code is a promise to users: tests hold it.
+impl PartialEq<&str> for Code {
+    fn eq(&self, text: &&str) -> bool {
+        self.as_str() == *text
+    }
+}
+
+impl Serialize for Code {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
+impl<'de> Deserialize<'de> for Code {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(|text| Self::read(&text))
+    }
+}
+
 macro_rules! pages {
     ($($name:ident = $code:literal),* $(,)?) => {
-        $(#[doc = concat!("`", $code, "`; its page says what it means and what to do.")] pub const $name: &str = $code;)*
+        $(#[doc = concat!("`", $code, "`; its page says what it means and what to do.")]
+        pub const $name: Code = Code(Known::Here($code));)*
 
         /// Every code with its page in Markdown, sorted.
-        pub const PAGES: &[(&str, &str)] = &[$(($name, include_str!(concat!("codes/", $code, ".md")))),*];
+        pub static PAGES: &[(Code, &str)] = &[$(($name, include_str!(concat!("codes/", $code, ".md")))),*];
 
         #[cfg(test)]
         const NAMES: &[(&str, &str)] = &[$((stringify!($name), $code)),*];
@@ -367,7 +461,7 @@ pages! {
 }
 
 /// Codes that honey gives to warnings: those that `[diagnostics] acknowledge` may name.
-pub const WARNINGS: &[&str] = &[
+pub const WARNINGS: &[Code] = &[
     OVERRIDE_WITHOUT_SETTING,
     SSH_KEY_UNREADABLE,
     NO_PRIVATE_NETWORK_BETWEEN_SERVERS,
@@ -425,17 +519,32 @@ pub const WARNINGS: &[&str] = &[
 
 /// Whether a code stands for a warning; codes are accepted in any case.
 pub fn is_warning(code: &str) -> bool {
-    WARNINGS.iter().any(|known| known.eq_ignore_ascii_case(code))
+    WARNINGS.iter().any(|known| known.as_str().eq_ignore_ascii_case(code))
 }
 
 /// The page of a code; codes are accepted in any case.
 pub fn page(code: &str) -> Option<&'static str> {
-    PAGES.iter().find(|(known, _)| known.eq_ignore_ascii_case(code)).map(|(_, page)| *page)
+    PAGES.iter().find(|(known, _)| known.as_str().eq_ignore_ascii_case(code)).map(|(_, page)| *page)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::PAGES;
+    use super::{Code, INTERNAL, PAGES, UNKNOWN_KEY};
+
+    #[test]
+    fn a_code_is_its_text_in_files_and_the_same_when_it_is_read_again() {
+        for (code, _) in PAGES {
+            let text = serde_json::to_string(code).unwrap();
+            assert_eq!(text, format!("\"{code}\""));
+            assert_eq!(serde_json::from_str::<Code>(&text).unwrap(), *code);
+        }
+        let kinds = |code: Code| (code.has_page(), code.is_of_plugin(), code.is_of_input());
+        assert_eq!((kinds(INTERNAL), kinds(UNKNOWN_KEY)), ((true, false, false), (true, false, true)));
+        assert_eq!(kinds(Code::read("metal::no-capacity")), (false, true, false));
+        let of_a_later_release = Code::read("HNY9999");
+        assert_eq!(of_a_later_release, "HNY9999");
+        assert_eq!(kinds(of_a_later_release), (false, false, false));
+    }
 
     #[test]
     fn pages_are_sorted_titled_and_complete() {
@@ -479,7 +588,7 @@ mod tests {
             .filter_map(|name| super::NAMES.iter().find(|(known, _)| *known == name).map(|(_, code)| *code))
             .collect();
         assert!(raised.len() > 5, "the sources were read");
-        assert_eq!(raised.into_iter().collect::<Vec<_>>(), super::WARNINGS, "WARNINGS is current and sorted");
+        assert_eq!(super::WARNINGS, raised.into_iter().collect::<Vec<_>>(), "WARNINGS is current and sorted");
     }
 
     #[test]
@@ -490,7 +599,7 @@ mod tests {
             .map(|entry| entry.unwrap().path().file_stem().unwrap().to_string_lossy().into_owned())
             .collect();
         files.sort();
-        let known: Vec<&str> = PAGES.iter().map(|(code, _)| *code).collect();
+        let known: Vec<&str> = PAGES.iter().map(|(code, _)| code.as_str()).collect();
         assert_eq!(files, known);
     }
 }

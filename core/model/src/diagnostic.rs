@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::Code;
+
 /// How bad it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -35,7 +37,7 @@ pub struct Diagnostic {
     /// How bad.
     pub severity: Severity,
     /// `HNY0101`, or a plugin's namespaced code.
-    pub code: String,
+    pub code: Code,
     /// What failed, one sentence without a period.
     pub summary: String,
     /// What to do next.
@@ -51,25 +53,18 @@ pub struct Diagnostic {
 
 impl Diagnostic {
     /// A finding that ends the run. `summary` says what failed, with the name of the thing.
-    pub fn error(code: impl Into<String>, summary: impl Into<String>) -> Self {
+    pub fn error(code: Code, summary: impl Into<String>) -> Self {
         Self::new(Severity::Error, code, summary)
     }
 
     /// A finding that does not end the run.
-    pub fn warning(code: impl Into<String>, summary: impl Into<String>) -> Self {
+    pub fn warning(code: Code, summary: impl Into<String>) -> Self {
         Self::new(Severity::Warning, code, summary)
     }
 
     /// A finding of this severity, without place and help.
-    pub fn new(severity: Severity, code: impl Into<String>, summary: impl Into<String>) -> Self {
-        Self {
-            severity,
-            code: code.into(),
-            summary: summary.into(),
-            help: None,
-            path: String::new(),
-            source: None,
-        }
+    pub fn new(severity: Severity, code: Code, summary: impl Into<String>) -> Self {
+        Self { severity, code, summary: summary.into(), help: None, path: String::new(), source: None }
     }
 
     /// Adds what to do next.

@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use crate::Diagnostic;
+use crate::{Code, Diagnostic};
 
 /// What kind of failure it is: decides whether honey retries, waits or stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -92,7 +92,7 @@ pub struct Fault {
     /// Decides what happens next.
     pub class: FaultClass,
     /// Stable code: `HNY0410`, or namespaced by a plugin: `hetzner::no-capacity`.
-    pub code: String,
+    pub code: Code,
     /// One sentence.
     pub message: String,
     /// What the operator can do.
@@ -114,10 +114,10 @@ pub struct Fault {
 
 impl Fault {
     /// A fault with class, code and message.
-    pub fn new(class: FaultClass, code: impl Into<String>, message: impl Into<String>) -> Self {
+    pub fn new(class: FaultClass, code: Code, message: impl Into<String>) -> Self {
         Self {
             class,
-            code: code.into(),
+            code,
             message: message.into(),
             help: None,
             retry_after: None,
@@ -141,7 +141,7 @@ impl Fault {
     /// Whether a plugin's look for an object came to this: there is none, and none can be made. A vendor
     /// that answers 404 may have been asked at the wrong place.
     pub fn says_absent(&self) -> bool {
-        self.class == FaultClass::NotFound && self.vendor.is_none() && self.code.contains("::")
+        self.class == FaultClass::NotFound && self.vendor.is_none() && self.code.is_of_plugin()
     }
 
     /// Adds what the operator can do.

@@ -29,6 +29,7 @@ pub mod value;
 pub use address::Address;
 pub use alarm::Alarm;
 pub use check::{Check, Outcome, StandbyReadiness};
+pub use codes::Code;
 pub use desired::{CreateFirst, Desired, Hook};
 pub use diagnostic::{Diagnostic, Severity, Source};
 pub use digest::Digest;

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use honey_model::{
-    Address, Diagnostic, Fault, Found, KindSchema, Lifecycle, Observation, Ownership, Record, Resource,
+    Address, Code, Diagnostic, Fault, Found, KindSchema, Lifecycle, Observation, Ownership, Record, Resource,
     State, codes, text::listed, value::Reference,
 };
 use serde_json::Value;
@@ -16,10 +16,10 @@ use crate::{
 };
 
 /// The code of what could not be read.
-const UNREADABLE: &str = codes::NOT_OBSERVABLE;
+const UNREADABLE: Code = codes::NOT_OBSERVABLE;
 
 /// The code of what is not there and cannot be made.
-const NOT_OFFERED: &str = codes::NOT_OFFERED;
+const NOT_OFFERED: Code = codes::NOT_OFFERED;
 
 impl Operation {
     /// Whether it creates what could not be observed: what it stands on is not there yet.
@@ -305,7 +305,7 @@ fn not_observed(node: &Node<'_>) -> Diagnostic {
 
 fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
     // A plugin's own codes have no page.
-    let cause = if fault.code.starts_with("HNY") { format!(" ({})", fault.code) } else { String::new() };
+    let cause = if fault.code.has_page() { format!(" ({})", fault.code) } else { String::new() };
     let (code, what) =
         if fault.says_absent() { (NOT_OFFERED, "cannot be made") } else { (UNREADABLE, "could not be read") };
     let mut diagnostic =
@@ -317,10 +317,7 @@ fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
 /// One failure that kept several things from being read is told once, at the first of them.
 pub(crate) fn fold_failures(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
     fn address(finding: &Diagnostic) -> Option<&str> {
-        [UNREADABLE, NOT_OFFERED]
-            .contains(&finding.code.as_str())
-            .then(|| finding.summary.split(' ').next())
-            .flatten()
+        [UNREADABLE, NOT_OFFERED].contains(&finding.code).then(|| finding.summary.split(' ').next()).flatten()
     }
     let reported: HashSet<String> = found.iter().filter_map(address).map(str::to_owned).collect();
     let mut groups: Vec<(&Fault, Vec<&str>)> = Vec::new();

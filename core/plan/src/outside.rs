@@ -43,7 +43,7 @@ pub(crate) fn check<'a>(
         );
         left.push(id(number));
     }
-    safety::leave(table, decisions, delete_after, left, codes::LEFT_FOR_WHOLE_PLAN, found);
+    safety::leave(table, decisions, delete_after, left, &codes::LEFT_FOR_WHOLE_PLAN, found);
 }
 
 /// By address, a resource outside of the part that stood on it and has to go or to change first.

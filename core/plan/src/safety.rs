@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use honey_model::{
-    Address, Diagnostic, Found, Observation, codes,
+    Address, Code, Diagnostic, Found, Observation, codes,
     schema::NOT_DELETABLE,
     text::{listed, visible},
 };
@@ -144,7 +144,7 @@ pub(crate) fn check(
             );
         }
     }
-    leave(table, decisions, delete_after, left, codes::PROTECTED_STAYS, found);
+    leave(table, decisions, delete_after, left, &codes::PROTECTED_STAYS, found);
 }
 
 /// What stays keeps what it stands on.
@@ -153,7 +153,7 @@ pub(crate) fn leave(
     decisions: &mut [Decision],
     delete_after: &Edges,
     mut left: Vec<u32>,
-    code: &str,
+    code: &Code,
     found: &mut Vec<Diagnostic>,
 ) {
     let needs = delete_after.reversed();
@@ -166,7 +166,7 @@ pub(crate) fn leave(
                     table.node(*needed).address,
                     table.node(number).address
                 );
-                found.push(Diagnostic::warning(code, summary));
+                found.push(Diagnostic::warning(code.clone(), summary));
                 left.push(*needed);
             }
         }

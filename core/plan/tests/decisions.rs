@@ -3,7 +3,9 @@
 
 mod support;
 
-use honey_model::{Address, Begun, Fault, FaultClass, Found, Observation, Ownership, Resource, State, value};
+use honey_model::{
+    Address, Begun, Code, Fault, FaultClass, Found, Observation, Ownership, Resource, State, value,
+};
 use honey_plan::{Action, Plan, Purpose, Reason, file, moved, stale};
 use serde_json::{Value, json};
 use support::{World, actions, address, desired, options, plan, plan_with, resource, schema};
@@ -18,7 +20,7 @@ fn made(resources: Vec<Resource>) -> (World, State) {
 }
 
 fn codes(result: Result<honey_plan::Plan, Vec<honey_model::Diagnostic>>) -> Vec<String> {
-    result.unwrap_err().into_iter().map(|diagnostic| diagnostic.code).collect()
+    result.unwrap_err().into_iter().map(|diagnostic| diagnostic.code.to_string()).collect()
 }
 
 fn needs_new(field: &str, why: &str) -> Reason {
@@ -383,7 +385,8 @@ fn every_failed_look_is_listed_and_no_plan_is_made() {
     let wanted =
         desired([resource("w/a", json!({})), resource("w/b", json!({})), resource("w/c", json!({}))]);
     let mut observed = World::default().observe(&wanted, &State::empty("l"));
-    let failed = || Observation::Failed(Box::new(Fault::new(FaultClass::Auth, "x::auth", "no token")));
+    let failed =
+        || Observation::Failed(Box::new(Fault::new(FaultClass::Auth, Code::read("x::auth"), "no token")));
     observed.resources.insert(address("w/a"), failed());
     observed.resources.insert(address("w/c"), failed());
     observed.resources.remove(&address("w/b"));
@@ -399,8 +402,8 @@ fn what_a_vendor_does_not_have_is_told_as_that_and_once() {
     let wanted = desired([resource("w/a", json!({})), resource("w/b", json!({}))]);
     let mut observed = World::default().observe(&wanted, &State::empty("l"));
     for name in ["w/a", "w/b"] {
-        let fault =
-            Fault::new(FaultClass::NotFound, "x::no-size", "there is no size").with_help("there are: s");
+        let fault = Fault::new(FaultClass::NotFound, Code::read("x::no-size"), "there is no size")
+            .with_help("there are: s");
         observed.resources.insert(address(name), Observation::Failed(Box::new(fault)));
     }
     let findings = plan_with(&wanted, &observed, &State::empty("l"), options(Purpose::Apply)).unwrap_err();
@@ -417,7 +420,7 @@ fn what_nobody_wants_any_more_is_forgotten_where_none_could_be_made() {
     let nothing = desired([]);
     let plan_after = |class: FaultClass| {
         let mut observed = world.observe(&nothing, &state);
-        let fault = Fault::new(class, "x::taken", "something else has its place");
+        let fault = Fault::new(class, Code::read("x::taken"), "something else has its place");
         observed.resources.insert(address("w/a"), Observation::Failed(Box::new(fault)));
         plan_with(&nothing, &observed, &state, options(Purpose::Apply))
     };

@@ -1,7 +1,8 @@
 //! Compiled plugins on disk. A file is machine code: it is run only when it is
 //! ours alone and its own digest holds; anything else is compiled anew.
 //!
-//! The runtime has a cache of its own, which believes every file in its folder.
+//! The runtime has a cache of its own, which believes every file in its folder: it has no digest, and hands out what a flipped
+//! bit has made of the code.
 
 use std::{
     fs::{File, OpenOptions},

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use honey_model::{Diagnostic, Fault, FaultClass, Found, Ownership, Severity, VendorError, text::visible};
+use honey_model::{
+    Code, Diagnostic, Fault, FaultClass, Found, Ownership, Severity, VendorError, text::visible,
+};
 use serde_json::Value;
 
 use crate::{
@@ -77,10 +79,10 @@ pub(crate) fn diagnostics(core: &Core, given: Vec<types::Diagnostic>) -> Vec<Dia
         .collect()
 }
 
-fn code(core: &Core, given: &str) -> String {
+fn code(core: &Core, given: &str) -> Code {
     let given = visible(given, 100);
     let prefix = format!("{}::", core.manifest.id);
-    if given.starts_with(&prefix) { given } else { format!("{prefix}{given}") }
+    Code::read(&if given.starts_with(&prefix) { given } else { format!("{prefix}{given}") })
 }
 
 /// An object that a guest found or made.

@@ -1,14 +1,14 @@
 //! A first look at a desired value, by the kind's static schema: fields that
 //! are not there or not known. What values mean is the guest's to say.
 
-use honey_model::{Diagnostic, KindSchema, schema::any_of};
+use honey_model::{Code, Diagnostic, KindSchema, schema::any_of};
 use serde_json::Value;
 
 use crate::shared::Core;
 
 /// Findings, each an error with a place.
 pub(crate) fn check(core: &Core, kind: &KindSchema, desired: &Value) -> Vec<Diagnostic> {
-    let code = |word: &str| format!("{}::{word}", core.manifest.id);
+    let code = |word: &str| Code::read(&format!("{}::{word}", core.manifest.id));
     let Some(given) = desired.as_object() else {
         return vec![Diagnostic::error(
             code("not-an-object"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use honey_model::{Fault, FaultClass, codes};
+use honey_model::{Code, Fault, FaultClass, codes};
 
 /// A problem of one plugin, named.
 #[derive(Debug, thiserror::Error)]
@@ -114,7 +114,7 @@ pub enum Problem {
 
 impl Problem {
     /// The code whose page explains it.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
             Self::Unreadable(_) => codes::PLUGIN_UNREADABLE,
             Self::NotComponent(_) => codes::PLUGIN_NOT_A_COMPONENT,

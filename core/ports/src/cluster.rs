@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use honey_model::{Fault, Secret, codes};
+use honey_model::{Code, Fault, Secret, codes};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -108,10 +108,10 @@ pub struct FieldOwner {
 pub const FIELD_MANAGER: &str = "honey";
 
 /// The code of the fault that says: these fields of this object cannot change.
-pub const IMMUTABLE: &str = codes::FIELD_IMMUTABLE;
+pub const IMMUTABLE: Code = codes::FIELD_IMMUTABLE;
 
 /// The code of the fault that says: no server of the cluster answers.
-pub const UNREACHABLE: &str = codes::API_UNREACHABLE;
+pub const UNREACHABLE: Code = codes::API_UNREACHABLE;
 
 /// The name of the admission policy by which a cluster refuses a second singleton.
 pub const GUARD: &str = "honey-singletons";
@@ -121,7 +121,7 @@ pub const GUARD: &str = "honey-singletons";
 pub const ENDED: &str = "honey.dev/ended";
 
 /// The code of the fault that says: the cluster's guard refuses to start this.
-pub const GUARDED: &str = codes::GUARD_REFUSES;
+pub const GUARDED: Code = codes::GUARD_REFUSES;
 
 /// A cluster's API.
 ///

@@ -29,7 +29,7 @@ mod tests {
 
     #[test]
     fn only_a_change_for_an_older_version_is_made_again_and_not_for_ever() {
-        let fault = |code: &str| Fault::new(FaultClass::Conflict, code, "no");
+        let fault = |code: honey_model::Code| Fault::new(FaultClass::Conflict, code, "no");
         let mut retry = ConflictRetry::default();
         assert_eq!(retry.again(fault(codes::GUARD_REFUSES)), Err(fault(codes::GUARD_REFUSES)));
         let mut retry = ConflictRetry::default();

@@ -136,7 +136,7 @@ async fn a_singletons_pod_is_evicted_with_a_grace_period_only() {
         match with_pod(name, &json!({})).request("POST", &format!("{PODS}/{name}/eviction"), &eviction) {
             Ok(()) => assert!(is_taken, "{eviction}"),
             Err(why) => {
-                assert!(!is_taken && why.contains("evict it with a grace period"), "{eviction}: {why}")
+                assert!(!is_taken && why.contains("evict it with a grace period"), "{eviction}: {why}");
             }
         }
     }

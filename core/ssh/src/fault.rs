@@ -1,69 +1,69 @@
 //! Codes of everything that can go wrong with a host, and how ssh's words and
 //! a script's failures become faults.
 
-use honey_model::{Fault, FaultClass, codes, text::visible};
+use honey_model::{Code, Fault, FaultClass, codes, text::visible};
 
 /// Nothing listens on the port.
-pub const REFUSED: &str = codes::SSH_REFUSED;
+pub const REFUSED: Code = codes::SSH_REFUSED;
 /// No answer in time, or no way to the host.
-pub const UNREACHABLE: &str = codes::SSH_UNREACHABLE;
+pub const UNREACHABLE: Code = codes::SSH_UNREACHABLE;
 /// The name cannot be resolved.
-pub const UNRESOLVED: &str = codes::SSH_HOST_UNRESOLVED;
+pub const UNRESOLVED: Code = codes::SSH_HOST_UNRESOLVED;
 /// The login was not accepted.
-pub const LOGIN: &str = codes::SSH_LOGIN_REFUSED;
+pub const LOGIN: Code = codes::SSH_LOGIN_REFUSED;
 /// The host shows another key than expected.
-pub const HOST_KEY: &str = codes::SSH_HOST_KEY_CHANGED;
+pub const HOST_KEY: Code = codes::SSH_HOST_KEY_CHANGED;
 /// The connection broke while it was being opened.
-pub const BROKEN_OPENING: &str = codes::SSH_BROKEN_WHILE_OPENING;
+pub const BROKEN_OPENING: Code = codes::SSH_BROKEN_WHILE_OPENING;
 /// sudo wants a password or is missing.
-pub const SUDO: &str = codes::SUDO_IMPOSSIBLE;
+pub const SUDO: Code = codes::SUDO_IMPOSSIBLE;
 /// The connection broke in the middle.
-pub const LOST: &str = codes::SSH_CONNECTION_LOST;
+pub const LOST: Code = codes::SSH_CONNECTION_LOST;
 /// The local ssh client cannot be used.
-pub const CLIENT: &str = codes::SSH_CLIENT_UNUSABLE;
+pub const CLIENT: Code = codes::SSH_CLIENT_UNUSABLE;
 /// A step failed on the host.
-pub const STEP: &str = codes::HOST_STEP_FAILED;
+pub const STEP: Code = codes::HOST_STEP_FAILED;
 /// The package database, or the host, is locked.
-pub const LOCKED: &str = codes::HOST_LOCKED;
+pub const LOCKED: Code = codes::HOST_LOCKED;
 /// No space left on the host.
-pub const DISK: &str = codes::HOST_DISK_FULL;
+pub const DISK: Code = codes::HOST_DISK_FULL;
 /// Packages could not be installed.
-pub const PACKAGES: &str = codes::HOST_PACKAGES_FAILED;
+pub const PACKAGES: Code = codes::HOST_PACKAGES_FAILED;
 /// k3s did not come up.
-pub const K3S: &str = codes::K3S_NOT_UP;
+pub const K3S: Code = codes::K3S_NOT_UP;
 /// A digest differs from the pinned one.
-pub const CHECKSUM: &str = codes::CHECKSUM_MISMATCH;
+pub const CHECKSUM: Code = codes::CHECKSUM_MISMATCH;
 /// Firewall rules were refused or taken back.
-pub const FIREWALL: &str = codes::HOST_FIREWALL_REFUSED;
+pub const FIREWALL: Code = codes::HOST_FIREWALL_REFUSED;
 /// The answer could not be understood.
-pub const MALFORMED: &str = codes::HOST_ANSWER_MALFORMED;
+pub const MALFORMED: Code = codes::HOST_ANSWER_MALFORMED;
 /// The host sent too much.
-pub const TOO_MUCH: &str = codes::HOST_ANSWER_TOO_LARGE;
+pub const TOO_MUCH: Code = codes::HOST_ANSWER_TOO_LARGE;
 /// A value that honey does not send to a host.
-pub const INVALID_VALUE: &str = codes::VALUE_NOT_SENT_TO_HOST;
+pub const INVALID_VALUE: Code = codes::VALUE_NOT_SENT_TO_HOST;
 /// The call's time is over.
-pub const DEADLINE: &str = codes::HOST_TIMEOUT;
+pub const DEADLINE: Code = codes::HOST_TIMEOUT;
 /// The host lacks something that cannot be installed.
-pub const UNSUPPORTED: &str = codes::HOST_LACKS_SOMETHING;
+pub const UNSUPPORTED: Code = codes::HOST_LACKS_SOMETHING;
 /// Something could not be downloaded on the host.
-pub const DOWNLOAD: &str = codes::HOST_DOWNLOAD_FAILED;
+pub const DOWNLOAD: Code = codes::HOST_DOWNLOAD_FAILED;
 /// The operator stopped it.
-pub const CANCELED: &str = codes::HOST_STEP_CANCELED;
+pub const CANCELED: Code = codes::HOST_STEP_CANCELED;
 
 /// A host does not reach another one.
-pub const REACH: &str = codes::SERVER_UNREACHABLE_FROM_SERVER;
+pub const REACH: Code = codes::SERVER_UNREACHABLE_FROM_SERVER;
 
 /// The host's sshd hands nothing on.
-pub const FORWARDING: &str = codes::SSH_FORWARDING_REFUSED;
+pub const FORWARDING: Code = codes::SSH_FORWARDING_REFUSED;
 
 /// A jump host lets nobody through: the machine behind it was not reached.
-pub const JUMP: &str = codes::SSH_JUMP_HOST_REFUSES;
+pub const JUMP: Code = codes::SSH_JUMP_HOST_REFUSES;
 
 /// The tunnel's own port cannot be listened on.
-pub const TUNNEL: &str = codes::TUNNEL_PORT_TAKEN;
+pub const TUNNEL: Code = codes::TUNNEL_PORT_TAKEN;
 
 /// A command of etcd's failed on the host.
-pub const ETCD: &str = codes::ETCD_COMMAND_FAILED;
+pub const ETCD: Code = codes::ETCD_COMMAND_FAILED;
 
 /// Longest piece of a host's words in a message.
 const MESSAGE_LIMIT: usize = 600;

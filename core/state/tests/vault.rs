@@ -37,7 +37,7 @@ async fn read(bytes: &[u8], raw: bool) -> [Result<Vec<u8>, String>; 2] {
             assert!(fault.message.contains(&format!("`{one}`")), "{fault}");
             assert!(!fault.to_string().contains("canary"), "{fault}");
         }
-        results.push(read.map(|secret| secret.expose().to_vec()).map_err(|fault| fault.code));
+        results.push(read.map(|secret| secret.expose().to_vec()).map_err(|fault| fault.code.to_string()));
     }
     results.try_into().unwrap()
 }

@@ -76,7 +76,7 @@ fn closing(findings: &[Diagnostic], theme: &Theme) -> String {
         word(count(Severity::Note), "note"),
     ];
     let counted: Vec<String> = counted.into_iter().flatten().collect();
-    let own = findings.iter().find(|finding| honey_model::codes::page(&finding.code).is_some());
+    let own = findings.iter().find(|finding| finding.code.has_page());
     let hint = own.map(|finding| format!("; `honey explain {}` says more", finding.code)).unwrap_or_default();
     format!("{}\n", theme.paint(Role::Dim, &format!("{}{hint}", counted.join(", "))))
 }
@@ -119,7 +119,7 @@ impl std::error::Error for Report<'_> {}
 
 impl miette::Diagnostic for Report<'_> {
     fn code<'b>(&'b self) -> Option<Box<dyn fmt::Display + 'b>> {
-        Some(Box::new(visible(&self.finding.code, 100)))
+        Some(Box::new(visible(self.finding.code.as_str(), 100)))
     }
 
     fn severity(&self) -> Option<miette::Severity> {
@@ -159,7 +159,7 @@ mod tests {
     fn at(text: &str, code: &str, summary: &str) -> Diagnostic {
         let offset = FILE.find(text).unwrap();
         let line = FILE[..offset].matches('\n').count() + 1;
-        let mut finding = Diagnostic::error(code, summary);
+        let mut finding = Diagnostic::error(honey_model::Code::read(code), summary);
         finding.source =
             Some(Source { file: "honey.toml".into(), offset, length: text.len(), line, column: 1 });
         finding
@@ -169,7 +169,7 @@ mod tests {
     fn findings_show_their_line() {
         let findings = [
             at("servrs", "HNY0103", "unknown key `servrs` in `cluster`").with_help("did you mean `servers`?"),
-            Diagnostic::warning("hetzner::old", "the image is old"),
+            Diagnostic::warning(honey_model::Code::read("hetzner::old"), "the image is old"),
         ];
         insta::assert_snapshot!(render(&findings, &Theme::plain(), &|_| Some(FILE.to_owned())));
     }
@@ -201,7 +201,7 @@ mod tests {
         let before = &text[..floor];
         let line = before.matches('\n').count() + 1;
         let column = before.rsplit('\n').next().unwrap().chars().count() + 1;
-        let mut finding = Diagnostic::error("HNY0102", "it is wrong");
+        let mut finding = Diagnostic::error(honey_model::codes::CONFIG_NOT_TOML, "it is wrong");
         finding.source = Some(Source { file: "f.toml".into(), offset, length, line, column });
         finding
     }
@@ -280,9 +280,13 @@ mod tests {
 
     #[test]
     fn faults_tell_who_and_the_vendors_words() {
-        let mut failed = Fault::new(FaultClass::Quota, "hetzner::limit", "the server limit is reached")
-            .with_help("ask the vendor to raise it")
-            .from_origin("hetzner@0.1.0");
+        let mut failed = Fault::new(
+            FaultClass::Quota,
+            honey_model::Code::read("hetzner::limit"),
+            "the server limit is reached",
+        )
+        .with_help("ask the vendor to raise it")
+        .from_origin("hetzner@0.1.0");
         failed.vendor = Some(VendorError {
             status: 403,
             code: "resource_limit_exceeded".into(),

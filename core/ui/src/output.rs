@@ -40,7 +40,7 @@ struct Warned {
     /// Codes that the configuration acknowledges.
     acknowledged: Vec<String>,
     /// Code, summary and configuration path of those that were shown.
-    shown: BTreeSet<(String, String, String)>,
+    shown: BTreeSet<(honey_model::Code, String, String)>,
 }
 
 impl Output {
@@ -61,9 +61,9 @@ impl Output {
     }
 
     /// Whether the configuration acknowledges the warnings of this code.
-    pub fn is_acknowledged(&self, code: &str) -> bool {
+    pub fn is_acknowledged(&self, code: &honey_model::Code) -> bool {
         let warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
-        warned.acknowledged.iter().any(|known| known.eq_ignore_ascii_case(code))
+        warned.acknowledged.iter().any(|known| known.eq_ignore_ascii_case(code.as_str()))
     }
 
     /// What a document has of some findings: every error, and no warning that is acknowledged.
@@ -256,8 +256,8 @@ mod tests {
     fn warnings_are_shown_once_and_acknowledged_ones_never() {
         let output = Output::new(Theme::plain(), Theme::plain(), false);
         let left = |findings: &[Diagnostic]| output.clone().fresh(findings).len();
-        let warning = |code: &str, text: &str| Diagnostic::warning(code, text);
-        let error = Diagnostic::error("HNY0190", "wrong");
+        let warning = |code: &str, text: &str| Diagnostic::warning(honey_model::Code::read(code), text);
+        let error = Diagnostic::error(honey_model::codes::NO_PRIVATE_NETWORK_BETWEEN_SERVERS, "wrong");
         assert_eq!(left(&[warning("HNY0190", "a"), warning("HNY0190", "a"), warning("HNY0190", "b")]), 2);
         assert_eq!(
             left(&[warning("HNY0190", "a"), warning("HNY0711", "a")]),

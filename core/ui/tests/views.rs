@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use honey_model::{Active, Address, Check, Diagnostic, Digest, Fault, FaultClass, StandbyReadiness};
+use honey_model::{Active, Address, Check, Code, Diagnostic, Digest, Fault, FaultClass, StandbyReadiness};
 use honey_plan::{Action, FieldChange, Operation, Plan, Purpose, Reason};
 use honey_ports::Event;
 use honey_ui::{
@@ -146,7 +146,11 @@ fn busy() -> Plan {
 /// With two checks that hold, and these that do not.
 fn standby(name: &str, broken: &[&str]) -> StandbyReadiness {
     let mut checks = vec![Check::ok("target answers", "v1"); 2];
-    checks.extend(broken.iter().map(|why| Check::found("target", Diagnostic::error("HNY0824", *why))));
+    checks.extend(
+        broken
+            .iter()
+            .map(|why| Check::found("target", Diagnostic::error(honey_model::codes::PREFLIGHT_FAILED, *why))),
+    );
     StandbyReadiness::of(name, &checks)
 }
 
@@ -261,8 +265,8 @@ fn a_run_is_recorded_and_summed_up() {
         action: "create".into(),
         took: Duration::from_millis(1200),
     });
-    let fault =
-        Fault::new(FaultClass::Quota, "hetzner::limit", "the server limit is reached").with_help("raise it");
+    let fault = Fault::new(FaultClass::Quota, Code::read("hetzner::limit"), "the server limit is reached")
+        .with_help("raise it");
     progress
         .tell(Event::OperationFailed { address: address("hetzner/machine/node-2"), fault: Box::new(fault) });
     progress.tell(Event::OperationSkipped {
@@ -270,7 +274,7 @@ fn a_run_is_recorded_and_summed_up() {
         because: address("hetzner/machine/node-2"),
     });
     progress.tell(Event::PhaseFinished { phase: "apply".into(), took: Duration::from_secs(75) });
-    view.record_warnings(&[Diagnostic::warning("HNY0681", "the tag may move")]);
+    view.record_warnings(&[Diagnostic::warning(honey_model::codes::IMAGE_NOT_PINNED, "the tag may move")]);
     let record = view.finish();
     assert_eq!((record.finished, record.failed.len(), record.skipped.len()), (1, 1, 1));
     let summary = Summary {

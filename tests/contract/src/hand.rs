@@ -37,8 +37,9 @@ async fn ask(
     authorization: &str,
     body: &Value,
 ) -> Result<Value, Fault> {
-    let failed =
-        |why: String| Fault::new(FaultClass::Internal, "HNY0001", format!("a hand at the vendor: {why}"));
+    let failed = |why: String| {
+        Fault::new(FaultClass::Internal, honey_model::codes::INTERNAL, format!("a hand at the vendor: {why}"))
+    };
     let target = format!("{}{path}", harness.subject.base);
     let mut request = Request::new(harness.subject.vendor, method, &target);
     let authorization = authorization.parse().map_err(|_| failed("no header".to_owned()))?;

@@ -10,7 +10,7 @@ use std::{
 use async_trait::async_trait;
 use honey_fault_proxy::{CallLog, Exchange, Interception, Interceptor};
 use honey_lab::{Lab, LabOptions};
-use honey_model::{Address, Fault, FaultClass, Found};
+use honey_model::{Address, Code, Fault, FaultClass, Found};
 use honey_plugin_host::{
     Clock, Grant, HostSettings, HttpSettings, Plugin, PluginHost, PluginSource, PluginSpec,
 };
@@ -451,7 +451,7 @@ impl Harness {
                     Err(SwapError::Failed(fault)) => return Err(fault),
                     Err(SwapError::Moved(set)) => {
                         let message = format!("{} holds {:?}", set.name, set.values);
-                        return Err(Fault::new(FaultClass::Conflict, "moved", message));
+                        return Err(Fault::new(FaultClass::Conflict, Code::read("moved"), message));
                     }
                 }
             }

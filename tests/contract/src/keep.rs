@@ -36,7 +36,7 @@ impl Secrets for Keep {
         self.open().get(&name.to_string()).cloned().ok_or_else(|| {
             Fault::new(
                 FaultClass::NotFound,
-                "HNY0001",
+                honey_model::codes::INTERNAL,
                 format!("there is no secret `{name}` in this rehearsal"),
             )
         })

@@ -87,9 +87,13 @@ pub(crate) struct Vault(pub Mutex<BTreeMap<String, Vec<u8>>>);
 impl Secrets for Vault {
     async fn get(&self, name: &SecretName) -> Result<Secret, Fault> {
         let found = self.0.lock().unwrap().get(name.as_str()).cloned();
-        found
-            .map(Secret::new)
-            .ok_or_else(|| Fault::new(FaultClass::NotFound, "HNY0701", format!("no secret `{name}`")))
+        found.map(Secret::new).ok_or_else(|| {
+            Fault::new(
+                FaultClass::NotFound,
+                honey_model::codes::STATE_OF_NEWER_VERSION,
+                format!("no secret `{name}`"),
+            )
+        })
     }
     async fn exists(&self, name: &SecretName) -> bool {
         self.0.lock().unwrap().contains_key(name.as_str())

@@ -138,7 +138,11 @@ pub(crate) struct NoSecrets;
 #[async_trait]
 impl Secrets for NoSecrets {
     async fn get(&self, name: &SecretName) -> Result<Secret, Fault> {
-        Err(Fault::new(FaultClass::NotFound, "HNY0701", format!("no secret `{name}`")))
+        Err(Fault::new(
+            FaultClass::NotFound,
+            honey_model::codes::STATE_OF_NEWER_VERSION,
+            format!("no secret `{name}`"),
+        ))
     }
     async fn exists(&self, _: &SecretName) -> bool {
         false

@@ -1,6 +1,6 @@
 //! What `[diagnostics]` acknowledges must exist and be a warning.
 
-use honey_model::{Diagnostic, codes, text::visible};
+use honey_model::{Code, Diagnostic, codes, text::visible};
 
 use super::Findings;
 use crate::{path, schema::Config, suggest};
@@ -21,7 +21,7 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
             ),
             None => (
                 format!("there is no warning `{shown}`"),
-                suggest::help(code, codes::WARNINGS.iter().copied(), ""),
+                suggest::help(code, codes::WARNINGS.iter().map(Code::as_str), ""),
             ),
         };
         findings.value(

@@ -1,6 +1,6 @@
 //! What every check adds to.
 
-use honey_model::{Diagnostic, text::visible};
+use honey_model::{Code, Diagnostic, text::visible};
 
 use crate::{
     document::Focus,
@@ -36,7 +36,7 @@ impl Findings {
 
 /// A reference from one table to a name of another.
 pub(super) fn missing<'a>(
-    code: &str,
+    code: Code,
     what: &str,
     name: &str,
     known: impl IntoIterator<Item = &'a str> + Clone,

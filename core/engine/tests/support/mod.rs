@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use honey_engine::{Limits, Outcome, Retry, Run, execute, resume};
 use honey_fakes::{FakeDriver, Full, World};
 use honey_model::{
-    Address, Desired, Fault, FaultClass, KindSchema, Lifecycle, Observation, Observed, Resource, State,
+    Address, Code, Desired, Fault, FaultClass, KindSchema, Lifecycle, Observation, Observed, Resource, State,
 };
 use honey_plan::{Input, Options, Plan, Purpose};
 use honey_ports::{
@@ -175,5 +175,5 @@ impl Setup {
 }
 
 pub(crate) fn fault(class: FaultClass) -> Fault {
-    Fault::new(class, "world::fault", "the world said no")
+    Fault::new(class, Code::read("world::fault"), "the world said no")
 }

@@ -12,7 +12,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use honey_model::{Fault, FaultClass, Secret, codes};
+use honey_model::{Code, Fault, FaultClass, Secret, codes};
 use honey_ports::cluster::{Cluster, Clusters, ObjectName};
 use honey_rules::singleton::is_marked;
 use serde_json::{Value, json};
@@ -28,7 +28,7 @@ type Message = Box<dyn FnOnce(&mut One) + Send>;
 /// Scripted before a change of a cluster: it is held up on its way. Scripted after one: it arrives a second time. Its
 /// sender gets no answer either way. [`FakeClusters::late_messages_arrive`] delivers them.
 pub fn late() -> Fault {
-    Fault::new(FaultClass::Timeout, "fake::late", "no answer in time")
+    Fault::new(FaultClass::Timeout, Code::read("fake::late"), "no answer in time")
 }
 
 #[derive(Default)]

@@ -241,7 +241,9 @@ mod tests {
     #[test]
     fn nobody_is_told_to_build_a_second_cluster() {
         let of = |code: &str| {
-            let error = FlowError::refused(Diagnostic::error(code, "x").with_help("`honey apply`"));
+            let error = FlowError::refused(
+                Diagnostic::error(honey_model::Code::read(code), "x").with_help("`honey apply`"),
+            );
             match unnamed("north", error) {
                 FlowError::Diagnostics(found) => {
                     (found[0].code.clone(), found[0].help.clone().unwrap_or_default())

@@ -240,7 +240,11 @@ mod tests {
             observed.resources.insert(name.clone(), seen);
             super::unseen_names(&observed, &state, gone)
         };
-        let fault = Fault::new(FaultClass::NotFound, "names::no-such-zone", "no zone is visible");
+        let fault = Fault::new(
+            FaultClass::NotFound,
+            honey_model::Code::read("names::no-such-zone"),
+            "no zone is visible",
+        );
         let unseen = || Observation::Failed(Box::new(fault.clone()));
         let finding = refused(unseen(), &[]).unwrap();
         assert_eq!(finding.code, "HNY0206");
@@ -284,7 +288,10 @@ mod tests {
             observed.resources.insert(address.clone(), Observation::Found(Box::new(found)));
             super::of_another_project(&observed, &state).map(|finding| finding.code)
         };
-        assert_eq!(refused("42", Ownership::Foreign).as_deref(), Some("HNY0204"));
+        assert_eq!(
+            refused("42", Ownership::Foreign).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0204")
+        );
         assert_eq!(refused("42", Ownership::Ours), None);
         assert_eq!(
             refused("43", Ownership::Foreign),

@@ -4,7 +4,7 @@
 use std::time::Instant;
 
 use honey_lowering::spec::DRIVER;
-use honey_model::{Active, Address, Diagnostic, SecretName, State, codes, text::visible};
+use honey_model::{Active, Address, Code, Diagnostic, SecretName, State, codes, text::visible};
 use honey_ports::host::K3sRole;
 use honey_rules::active_only;
 use serde::Serialize;
@@ -31,7 +31,7 @@ pub struct Remembered {
 /// HNY0180 where nothing is recorded; HNY0830 where it is active or part of a cutover; HNY0879 where the configuration has
 /// it, or its cluster answers.
 pub async fn prepare(session: &Session, instance: &str) -> Result<Remembered, FlowError> {
-    let refused = |code: &str, text: String, help: String| {
+    let refused = |code: Code, text: String, help: String| {
         Err(FlowError::refused(Diagnostic::error(code, text).with_help(help)))
     };
     let state = session.state().await?;

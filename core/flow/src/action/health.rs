@@ -23,7 +23,7 @@ mod standby;
 use std::time::Duration;
 
 use honey_cluster_ops::node::node_of;
-use honey_model::{Check, State, codes, text::visible};
+use honey_model::{Check, Code, State, codes, text::visible};
 use honey_ports::cluster::Readiness;
 use honey_rules::{active_only::ran_as_singleton, node::condition, singleton::means};
 use serde_json::Value;
@@ -88,7 +88,7 @@ pub(super) async fn service(
         return (own(session, leads).await, Vec::new());
     }
     let limit = patience + ANSWER_LIMIT;
-    let late = |subject: &str, code: &str| {
+    let late = |subject: &str, code: Code| {
         Check::judged(subject, code, Err(format!("no answer within {} s", limit.as_secs())))
     };
     let (names, metrics, own) = futures::join!(

@@ -215,7 +215,12 @@ mod tests {
     fn a_message_is_short_and_calls_nobody_whatever_a_finding_says() {
         let hostile = format!("<!channel> @everyone\n\u{1b}[2J{}", "\u{202e}".repeat(5_000));
         let broken: Vec<Check> = (0..7)
-            .map(|number| Check::found(format!("check {number}"), Diagnostic::error("HNY0824", &*hostile)))
+            .map(|number| {
+                Check::found(
+                    format!("check {number}"),
+                    Diagnostic::error(honey_model::codes::PREFLIGHT_FAILED, &*hostile),
+                )
+            })
             .collect();
         let text = message("shop", "ovh", &broken.iter().collect::<Vec<_>>());
         let lines: Vec<&str> = text.lines().collect();

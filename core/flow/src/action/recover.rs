@@ -208,7 +208,7 @@ mod tests {
             all.iter().map(|(name, answer)| ((*name).to_owned(), answer.clone())).collect();
         choose(recorded, &all, named, &[])
             .map(|record| record.map(|record| (record.active, record.epoch)))
-            .map_err(|finding| finding.code)
+            .map_err(|finding| finding.code.to_string())
     }
 
     #[test]

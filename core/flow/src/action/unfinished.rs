@@ -114,10 +114,7 @@ pub(super) async fn instance(store: &dyn StateStore, run: &str) -> Option<String
 
 /// A journal with a record that is not as honey wrote it, or in an order that cannot have happened.
 fn is_damage(fault: &Fault) -> bool {
-    matches!(
-        fault.code.as_str(),
-        codes::JOURNAL_DAMAGED | codes::JOURNAL_IMPOSSIBLE | codes::JOURNAL_OF_ANOTHER_RUN
-    )
+    matches!(fault.code, codes::JOURNAL_DAMAGED | codes::JOURNAL_IMPOSSIBLE | codes::JOURNAL_OF_ANOTHER_RUN)
 }
 
 /// What somebody is told who wants to begin something else.

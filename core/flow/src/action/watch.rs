@@ -142,7 +142,7 @@ fn obstacles(score: &Scorecard, is_as_left: bool, jobs_are_counted: bool) -> Vec
     let broken = score.findings.iter().filter(|finding| !finding.holds);
     let mut all: Vec<String> =
         broken.map(|finding| format!("{}: no: {}", finding.check, finding.detail)).collect();
-    let stops = |warning: &&Diagnostic| match warning.code.as_str() {
+    let stops = |warning: &&Diagnostic| match warning.code {
         codes::VOLUMES_STAY => !jobs_are_counted,
         codes::NO_NAMES | codes::TARGET_NOT_SERVING | codes::TARGET_UNFIT => true,
         _ => false,
@@ -175,19 +175,19 @@ mod tests {
 
     #[test]
     fn production_goes_back_by_itself_only_where_nothing_is_lost() {
-        let score = |holds: bool, warnings: &[&str]| Scorecard {
+        let score = |holds: bool, warnings: &[honey_model::Code]| Scorecard {
             findings: vec![Finding { check: "target answers".into(), holds, detail: "v1.34".into() }],
-            warnings: warnings.iter().map(|code| Diagnostic::warning(*code, *code)).collect(),
+            warnings: warnings.iter().map(|code| Diagnostic::warning(code.clone(), code.as_str())).collect(),
         };
         let none: [&str; 0] = [];
         assert_eq!(obstacles(&score(true, &[codes::STANDBY_OUT_OF_STEP]), true, false), none);
         assert_eq!(obstacles(&score(false, &[]), true, false), ["target answers: no: v1.34"]);
         assert_eq!(obstacles(&score(true, &[]), false, true), ["somebody has changed the project since"]);
         let volumes = score(true, &[codes::VOLUMES_STAY]);
-        assert_eq!(obstacles(&volumes, true, false), [codes::VOLUMES_STAY]);
+        assert_eq!(obstacles(&volumes, true, false), [codes::VOLUMES_STAY.as_str()]);
         assert_eq!(obstacles(&volumes, true, true), none, "what is in them is counted, and waited for");
         for code in [codes::NO_NAMES, codes::TARGET_NOT_SERVING, codes::TARGET_UNFIT] {
-            assert_eq!(obstacles(&score(true, &[code]), true, true), [code]);
+            assert_eq!(obstacles(&score(true, std::slice::from_ref(&code)), true, true), [code.as_str()]);
         }
     }
 }

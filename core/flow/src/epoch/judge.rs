@@ -131,7 +131,7 @@ mod tests {
         let answers: BTreeMap<String, Answer> =
             answers.iter().map(|(name, answer)| ((*name).to_owned(), answer.clone())).collect();
         let off: Vec<String> = off.iter().map(|name| (*name).to_owned()).collect();
-        judge(active, "north", &answers, &off).into_iter().map(|finding| finding.code).collect()
+        judge(active, "north", &answers, &off).into_iter().map(|finding| finding.code.to_string()).collect()
     }
 
     fn north(epoch: u64) -> Active {

@@ -90,7 +90,7 @@ mod tests {
         });
         for (name, class) in names.into_iter().zip(classes) {
             if let Some(class) = class {
-                let fault = Fault::new(class, "fake::refused", "refused");
+                let fault = Fault::new(class, honey_model::Code::read("fake::refused"), "refused");
                 world.script.before(&format!("plugin {name}"), "resolve-image", ANY).fail(fault);
             }
         }

@@ -146,7 +146,11 @@ mod tests {
     }
 
     fn missing() -> Resolved {
-        Resolved::Missing(Box::new(Fault::new(FaultClass::NotFound, "x::gone", "no such image")))
+        Resolved::Missing(Box::new(Fault::new(
+            FaultClass::NotFound,
+            honey_model::Code::read("x::gone"),
+            "no such image",
+        )))
     }
 
     fn none() -> BTreeMap<String, String> {

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use honey_model::{Address, Diagnostic, Digest, Fault, FaultClass, ImageReference, codes, text::visible};
+use honey_model::{
+    Address, Code, Diagnostic, Digest, Fault, FaultClass, ImageReference, codes, text::visible,
+};
 use honey_rules::images::key;
 
 use super::{accounts::registry, known::Resolved, stand_in::Needed};
@@ -94,7 +96,7 @@ pub(crate) async fn exact<'a>(
 /// registry has no such image; a fault of the registry.
 pub async fn pinned(session: &Session, text: &str) -> Result<String, FlowError> {
     let shown = visible(text, 160);
-    let refused = |code: &str, text: String, help: &str| {
+    let refused = |code: Code, text: String, help: &str| {
         FlowError::refused(Diagnostic::error(code, text).with_help(help).at("stack.images"))
     };
     let reference = ImageReference::parse(text).map_err(|error| {
@@ -185,7 +187,11 @@ mod tests {
         let session = session(&world);
         let asked = || world.script.before("plugin images", "resolve-image", ANY).always();
         asked().delay(Duration::from_secs(5));
-        asked().fail(Fault::new(FaultClass::NotFound, "fake::no-image", "there is no such image"));
+        asked().fail(Fault::new(
+            FaultClass::NotFound,
+            honey_model::Code::read("fake::no-image"),
+            "there is no such image",
+        ));
         let images = vec!["registry.example/api:1", "elsewhere.example/db:1", "registry.example/worker:1"];
         let started = tokio::time::Instant::now();
         assert_eq!(gone(&session, images).await, ["registry.example/api:1", "registry.example/worker:1"]);

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use honey_lowering::{cluster_label, kubeconfig_address, kubeconfig_secret};
-use honey_model::{Fault, FaultClass, Secret, codes};
+use honey_model::{Code, Fault, FaultClass, Secret, codes};
 use honey_ports::{CallContext, Event, cluster::Cluster};
 use honey_reach::{
     connect::secret_name,
@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// How long an API may take to say that it is there.
 const API_PATIENCE: Duration = Duration::from_secs(5);
 /// The code where the servers answer and none has a cluster.
-pub(crate) const NO_CLUSTER: &str = codes::NO_KUBECONFIG_ON_SERVER;
+pub(crate) const NO_CLUSTER: Code = codes::NO_KUBECONFIG_ON_SERVER;
 
 /// An access that was pulled.
 #[derive(Serialize)]

@@ -3,7 +3,7 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use honey_model::{Active, Address, Fault, FaultClass, Ownership, codes};
+use honey_model::{Active, Address, Code, Fault, FaultClass, Ownership, codes};
 use honey_ports::{
     CallContext, Event, Target,
     capability::{Capabilities, PowerState},
@@ -20,7 +20,7 @@ use super::{
 use crate::{FlowError, Session, instance::no_such};
 
 /// Nobody can tell whether a machine runs.
-pub const UNKNOWN: &str = codes::POWER_UNKNOWN;
+pub const UNKNOWN: Code = codes::POWER_UNKNOWN;
 /// How long a vendor may take to switch a machine off.
 const OFF_LIMIT: Duration = Duration::from_mins(3);
 const POLL: Duration = Duration::from_secs(2);
@@ -268,7 +268,7 @@ fn not_known(error: FlowError) -> Fault {
 
 /// The operator's word, where nobody else can tell.
 fn with_way_out(fault: Fault, instance: &str) -> Fault {
-    match fault.code.as_str() {
+    match fault.code {
         UNKNOWN => fault.with_next(format!("then say so with `--confirm-off {instance}`")),
         _ if fault.class == FaultClass::Canceled => fault,
         // Its vendor may be away together with the cluster.

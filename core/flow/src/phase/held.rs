@@ -49,7 +49,10 @@ mod tests {
         let refused = |driver: &str, desired: Value| {
             by_another(&schema, &state, (&machine("node-2"), driver), &desired).map(|finding| finding.code)
         };
-        assert_eq!(refused("metal", json!({ "seat": "7", "size": "s" })).as_deref(), Some("HNY0217"));
+        assert_eq!(
+            refused("metal", json!({ "seat": "7", "size": "s" })).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0217")
+        );
         for own in [json!({ "seat": "8", "size": "s" }), json!({ "seat": null }), json!({ "seat": "9" })] {
             assert_eq!(refused("metal", own.clone()), None, "{own}");
         }

@@ -105,7 +105,7 @@ mod tests {
             let (desired, mut observed, mut state) = cluster(2, machines);
             let record = Record::of_found(KUBE_OBJECT, DRIVER, &found(), vec![access.clone()]);
             state.resources.insert(old.clone(), record);
-            let silent = Fault::new(FaultClass::Transient, "HNY0602", "no answer");
+            let silent = Fault::new(FaultClass::Transient, honey_model::codes::API_UNAUTHORIZED, "no answer");
             observed.resources.insert(old.clone(), Observation::Failed(Box::new(silent)));
             recall("north", &desired, &mut observed, &state);
             let is_deferred = observed.resources[&old] == Observation::Deferred(vec![access.clone()]);

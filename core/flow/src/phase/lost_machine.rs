@@ -69,7 +69,7 @@ mod tests {
         {
             let record = Record::of_found(kind, driver, &found, Vec::new());
             state.resources.insert(address.clone(), record);
-            let silent = Fault::new(class, "HNY0502", "no answer");
+            let silent = Fault::new(class, honey_model::codes::SSH_UNREACHABLE, "no answer");
             observed.resources.insert(address.clone(), Observation::Failed(Box::new(silent)));
         }
         observed.resources.insert(own, machine.unwrap_or(Observation::Found(Box::new(found))));

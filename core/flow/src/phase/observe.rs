@@ -420,7 +420,7 @@ async fn read_recorded(
     match driver.read(&context, target).await {
         // Its cluster serves that version no more, and may well have it by another one, or cannot convert it: it is deleted
         // as recorded.
-        Err(fault) if [codes::API_UNKNOWN_KIND, codes::WEBHOOK_SILENT].contains(&fault.code.as_str()) => {
+        Err(fault) if [codes::API_UNKNOWN_KIND, codes::WEBHOOK_SILENT].contains(&fault.code) => {
             Ok(Some(as_recorded(record)))
         }
         Ok(None) => match another_version::served(session, &context, record).await? {

@@ -130,7 +130,8 @@ mod tests {
         let record = Record::of_found("record-set", "names", &found, Vec::new());
         let mut state = State::empty("l");
         state.resources.insert(alias.address.clone(), record.clone());
-        let taken = Fault::new(FaultClass::NotFound, "names::taken", "there is a CNAME");
+        let taken =
+            Fault::new(FaultClass::NotFound, honey_model::Code::read("names::taken"), "there is a CNAME");
         for is_built in [false, true] {
             if is_built {
                 state.resources.insert(workload.clone(), record.clone());

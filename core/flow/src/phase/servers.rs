@@ -7,7 +7,8 @@ use std::{collections::BTreeMap, time::Duration};
 use honey_lowering as lower;
 use honey_lowering::spec::{AGENT, is_k3s, kind_of};
 use honey_model::{
-    Address, Desired, Diagnostic, Fault, Found, MACHINE, Observed, Ownership, Record, State, codes, value,
+    Address, Code, Desired, Diagnostic, Fault, Found, MACHINE, Observed, Ownership, Record, State, codes,
+    value,
 };
 use honey_ports::{
     CallContext,
@@ -22,7 +23,7 @@ use crate::{
 };
 
 /// The code where an instance has no machines.
-pub(crate) const NO_MACHINES: &str = codes::NO_MACHINES;
+pub(crate) const NO_MACHINES: Code = codes::NO_MACHINES;
 
 /// A machine that answers does so within this.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);

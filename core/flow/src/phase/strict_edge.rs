@@ -143,7 +143,10 @@ mod tests {
             observed.resources.insert(address, Observation::Found(Box::new(found)));
             too_early(&config, &desired, &observed).map(|finding| finding.code)
         };
-        assert_eq!(refused("shop.example", "full", true).as_deref(), Some("HNY0675"));
+        assert_eq!(
+            refused("shop.example", "full", true).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0675")
+        );
         assert_eq!(refused("shop.example", "strict", true), None, "an earlier release set it: all is well");
         assert_eq!(refused("shop.example", "full", false), None, "visitors come straight");
         assert_eq!(refused("elsewhere.example", "full", true), None, "not honey's names");

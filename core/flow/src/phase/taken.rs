@@ -258,7 +258,7 @@ mod tests {
         if let Err(FlowError::Diagnostics(found)) =
             recall(&session, "north", &shop.world.store.state(), desired, None).await
         {
-            return Err(found[0].code.clone());
+            return Err(found[0].code.to_string());
         }
         let kept = shop.world.secrets.get(&SecretName::new("password").unwrap()).await;
         Ok(kept.ok().map(|kept| kept.expose_str().unwrap().to_owned()))

@@ -78,7 +78,10 @@ mod tests {
             check(&config, "north", &desired, observed).map(|finding| finding.code)
         };
         let (waits, nothing) = (json!({ "served": "by every server" }), Observed::default());
-        assert_eq!(warned(Value::Null, waits.clone(), &nothing).as_deref(), Some("HNY0676"));
+        assert_eq!(
+            warned(Value::Null, waits.clone(), &nothing).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0676")
+        );
         assert_eq!(warned(json!([{ "secretName": "public-names-tls" }]), waits.clone(), &nothing), None);
         assert_eq!(warned(Value::Null, json!({ "comes_with_names": true }), &nothing), None);
         let mut observed = Observed::default();

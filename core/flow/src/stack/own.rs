@@ -194,7 +194,7 @@ mod tests {
         assert!(
             found.len() == 1
                 && found[0].severity == Severity::Warning
-                && honey_model::codes::is_warning(&found[0].code),
+                && honey_model::codes::is_warning(found[0].code.as_str()),
             "{found:?}"
         );
     }

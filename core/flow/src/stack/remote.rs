@@ -195,8 +195,9 @@ mod tests {
         let whole = Remote::parse(name).unwrap().unwrap();
         assert_eq!(whole.pinned(name, &digest), format!("{name}@{digest}"));
 
-        let several = Diagnostic::error("HNY0630", "/cache/abc has kustomizations")
-            .with_help("name the one that is meant as `source`: `/cache/abc/overlays/staging`");
+        let several =
+            Diagnostic::error(honey_model::codes::CATALOGUE_UNREADABLE, "/cache/abc has kustomizations")
+                .with_help("name the one that is meant as `source`: `/cache/abc/overlays/staging`");
         let finding = as_written(several, "/cache/abc", name);
         assert_eq!(finding.summary, format!("{name} has kustomizations"));
         assert!(finding.help.unwrap().ends_with(&format!("`{written}`")));

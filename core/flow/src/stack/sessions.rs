@@ -21,7 +21,7 @@ pub(crate) async fn check(
     operations: &[Operation],
 ) -> Vec<Diagnostic> {
     let acknowledged = &session.config.diagnostics.acknowledge;
-    if acknowledged.iter().any(|code| code.eq_ignore_ascii_case(codes::MIGRATION_THROUGH_POOLER)) {
+    if acknowledged.iter().any(|code| code.eq_ignore_ascii_case(codes::MIGRATION_THROUGH_POOLER.as_str())) {
         return Vec::new();
     }
     let asked = migrations(operations).map(|job| async move {

@@ -105,5 +105,5 @@ async fn what_a_built_instance_goes_without_is_not_said_by_each_plan() {
         let planned = stack.plan(&process(&stack.shop.world, &stack.shop.config)).await.unwrap();
         planned.plan.diagnostics.into_iter().map(|one| one.code).collect::<Vec<_>>()
     };
-    assert!(!codes().await.iter().any(|code| code == "HNY0695"));
+    assert!(!codes().await.iter().any(|code| *code == "HNY0695"));
 }

@@ -11,7 +11,7 @@ use honey_flow::{
         cutover::{self, HandoffStep},
     },
 };
-use honey_model::{Active, Address, Diagnostic, Fault, FaultClass, Found, Ownership, Record};
+use honey_model::{Active, Address, Code, Diagnostic, Fault, FaultClass, Found, Ownership, Record};
 use honey_ports::cluster::Cluster as _;
 use serde_json::json;
 
@@ -76,7 +76,7 @@ async fn names_that_lead_to_some_of_the_servers_are_moved_and_others_are_not() {
 #[tokio::test(start_paused = true)]
 async fn addresses_that_the_names_vendor_would_refuse_are_refused_before_anything_stops() {
     let mut shop = Shop::new(1);
-    let private = Diagnostic::error("names::private", "the edge cannot reach `10.0.0.5`");
+    let private = Diagnostic::error(Code::read("names::private"), "the edge cannot reach `10.0.0.5`");
     shop.world.driver("names").finds(private.with_help("write `proxied = false`"));
     let (_, score) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
     let broken: Vec<_> = score.findings.iter().filter(|finding| !finding.holds).collect();
@@ -352,7 +352,8 @@ async fn a_worker_that_is_taken_out_while_somebody_reads_the_plan_does_not_come_
 #[tokio::test(start_paused = true)]
 async fn a_webhook_that_refuses_the_guards_probe_holds_nothing_up() {
     let shop = Shop::new(1);
-    let refused = Fault::new(FaultClass::Invalid, "HNY0608", "an image needs a tag");
+    let refused =
+        Fault::new(FaultClass::Invalid, honey_model::codes::API_REFUSED_OBJECT, "an image needs a tag");
     shop.world.script.after("cluster south", "dry-run", "Deployment/honey-guard-probe").fail(refused);
     assert_eq!(cut_over(&shop).await.unwrap().active, "south");
     assert_all_is_at(&shop, "south");
@@ -427,7 +428,8 @@ async fn what_is_left_of_two_instances_is_not_to_be_built_anew() {
 #[tokio::test(start_paused = true)]
 async fn a_guard_that_is_closed_and_not_in_force_is_not_relied_on() {
     let shop = Shop::new(1);
-    let passed = Fault::new(FaultClass::Invalid, "fake::webhook", "it got past the guard, to a webhook");
+    let passed =
+        Fault::new(FaultClass::Invalid, Code::read("fake::webhook"), "it got past the guard, to a webhook");
     shop.world.script.before("cluster north", "dry-run", ANY).always().fail(passed);
     let (call, north) = (context(&["north", "guard"]), shop.cluster("north"));
     assert_eq!(guard::turn(&call, &north, false, 2).await.unwrap_err().code, "HNY0881");

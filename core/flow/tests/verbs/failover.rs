@@ -13,7 +13,7 @@ use honey_flow::{
 use honey_lowering::{
     FENCED, MAY_START, Says, Wording, guard_address, start_fence_address, start_fence_sets,
 };
-use honey_model::{Address, Diagnostic, Fault, FaultClass, Found, Ownership, Record};
+use honey_model::{Address, Code, Diagnostic, Fault, FaultClass, Found, Ownership, Record};
 use honey_plan::file::digest;
 use honey_ports::{capability::PowerState, store::StateStore as _};
 use honey_rules::lease;
@@ -140,7 +140,7 @@ async fn a_name_whose_place_is_taken_is_told_before_a_failover_and_the_others_mo
     shop.names.set_name("www.shop.example", &[]);
     shop.names.set_name("api.shop.example", &["192.0.2.11"]);
     source_is_cut_off(&shop);
-    let taken = Fault::new(FaultClass::NotFound, "names::taken", "a CNAME stands there");
+    let taken = Fault::new(FaultClass::NotFound, Code::read("names::taken"), "a CNAME stands there");
     shop.world.script.before("driver names", "read", "dns/shop.example/A/www").always().fail(taken);
     let session = process(&shop.world, &shop.config);
     let (_, score) = cutover::prepare_failover(&session, "south").await.unwrap();
@@ -233,7 +233,7 @@ async fn an_expired_token_for_the_names_keeps_nobody_from_a_failover() {
     let shop = Shop::new(1);
     with_start_fence(&shop);
     source_is_cut_off(&shop);
-    let expired = Fault::new(FaultClass::Auth, "names::401", "the token is not accepted");
+    let expired = Fault::new(FaultClass::Auth, Code::read("names::401"), "the token is not accepted");
     let expired = expired.with_help("make another token");
     shop.world.script.before("plugin names", ANY, ANY).always().fail(expired);
     let session = process(&shop.world, &shop.config);
@@ -259,7 +259,7 @@ pub(crate) fn with_tokens(shop: &mut Shop) -> Fault {
     shop.config.plugins = serde_json::from_value(plugins).unwrap();
     let secrets = json!({ "dns-token": { "env": "DNS" }, "vendor-token": { "env": "VENDOR" } });
     shop.config.secrets = serde_json::from_value(secrets).unwrap();
-    Fault::new(FaultClass::NotFound, "HNY0709", "it is missing").with_help("set it")
+    Fault::new(FaultClass::NotFound, honey_model::codes::SECRET_MISSING, "it is missing").with_help("set it")
 }
 
 /// They are on the computer of somebody who sleeps.
@@ -444,7 +444,7 @@ async fn vouched_for_and_stopped() -> Shop {
     session.confirm_off(&["north".to_owned()]).await.unwrap();
     let (plan, score) = cutover::prepare_failover(&session, "south").await.unwrap();
     assert!(score.is_clean(), "{score:#?}");
-    assert_eq!(code(cutover::run(&session, &plan, &plan.run_name()).await), for_good().code);
+    assert_eq!(code(cutover::run(&session, &plan, &plan.run_name()).await), for_good().code.as_str());
     shop
 }
 
@@ -496,7 +496,7 @@ async fn a_source_that_is_back_when_its_failover_begins_is_not_switched_off() {
 #[tokio::test(start_paused = true)]
 async fn a_source_that_asks_for_patience_is_not_dead() {
     let shop = Shop::new(1);
-    let busy = Fault::new(FaultClass::RateLimited, "HNY0600", "too many requests");
+    let busy = Fault::new(FaultClass::RateLimited, Code::read("HNY0600"), "too many requests");
     shop.world.script.before("cluster north", "nodes", ANY).always().fail(busy);
     assert_eq!(code(fail_over(&shop).await), "HNY0825");
     assert_all_is_at(&shop, "north");
@@ -601,7 +601,8 @@ async fn a_machine_that_is_said_to_be_off_and_refuses_the_login_keeps_the_worker
     let shop = Shop::new(1);
     shop.cluster("north").answers(false);
     shop.machines.stays_on("north-node-1");
-    let refused = Fault::new(FaultClass::Auth, "HNY0504", "the key is not accepted");
+    let refused =
+        Fault::new(FaultClass::Auth, honey_model::codes::SSH_LOGIN_REFUSED, "the key is not accepted");
     shop.world.script.before("host 192.0.2.11", "connect", ANY).always().fail(refused);
     let Err(FlowError::Suspended(fault)) = fail_over(&shop).await else { panic!("it goes on later") };
     let help = fault.help.unwrap_or_default();
@@ -613,7 +614,11 @@ async fn a_machine_that_is_said_to_be_off_and_refuses_the_login_keeps_the_worker
 async fn a_jump_host_that_refuses_the_login_keeps_nobody_from_a_failover() {
     let shop = Shop::new(1);
     source_is_cut_off(&shop);
-    let refused = Fault::new(FaultClass::Auth, "HNY0528", "the jump host did not accept the login");
+    let refused = Fault::new(
+        FaultClass::Auth,
+        honey_model::codes::SSH_JUMP_HOST_REFUSES,
+        "the jump host did not accept the login",
+    );
     shop.world.script.before("host 192.0.2.11", "connect", ANY).always().fail(refused);
     assert_eq!(fail_over(&shop).await.unwrap().active, "south");
     assert_moved(&shop);
@@ -686,7 +691,11 @@ async fn a_source_that_dies_behind_ssh_is_left_by_a_failover_too() {
     let shop = Shop::new(1);
     let script = shop.world.script.clone();
     shop.world.script.after("plugin names", "swap", ANY).run(move || {
-        let silent = Fault::new(FaultClass::Timeout, "HNY0502", "192.0.2.11 cannot be reached");
+        let silent = Fault::new(
+            FaultClass::Timeout,
+            honey_model::codes::SSH_UNREACHABLE,
+            "192.0.2.11 cannot be reached",
+        );
         script.before("cluster north", ANY, ANY).always().fail(silent);
     });
     let Err(FlowError::Suspended(fault)) = cut_over(&shop).await else { panic!("it goes on later") };

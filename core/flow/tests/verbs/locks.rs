@@ -62,7 +62,7 @@ async fn a_target_that_could_not_be_recorded_as_active_gets_no_worker() {
 async fn a_target_that_was_recorded_though_no_answer_came_is_gone_on_with() {
     let shop = Shop::new(1);
     shop.world.script.after("store", "save", ANY).nth(2).fail(passing());
-    assert_eq!(code(cut_over(&shop).await), passing().code);
+    assert_eq!(code(cut_over(&shop).await), passing().code.as_str());
     assert_eq!(workers(&shop), (0, 0));
     assert_eq!(resume(&shop).await.unwrap().active, "south");
     assert_all_is_at(&shop, "south");

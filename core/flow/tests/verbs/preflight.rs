@@ -7,7 +7,7 @@ use honey_flow::{
     action::cutover::{self, OutOfStep, Scorecard},
 };
 use honey_lowering::{guard_address, kubeconfig_secret};
-use honey_model::{Active, Address, Diagnostic, Fault, FaultClass, Found, Ownership, Record, Severity};
+use honey_model::{Active, Address, Code, Diagnostic, Fault, FaultClass, Found, Ownership, Record, Severity};
 use honey_ports::{capability::Capabilities as _, store::StateStore as _};
 use serde_json::{Value, json};
 
@@ -337,8 +337,12 @@ async fn a_cluster_that_would_take_a_second_worker_from_anybody_is_refused() {
 #[tokio::test(start_paused = true)]
 async fn a_zone_on_another_account_is_found_before_anything_stops() {
     let shop = Shop::new(1);
-    let hidden = Fault::new(FaultClass::NotFound, "names::no-such-zone", "no zone `shop.example` is visible")
-        .with_help("the zone has to be in the token's account");
+    let hidden = Fault::new(
+        FaultClass::NotFound,
+        Code::read("names::no-such-zone"),
+        "no zone `shop.example` is visible",
+    )
+    .with_help("the zone has to be in the token's account");
     shop.world.script.before("plugin names", "current", ANY).always().fail(hidden);
     let (holds, detail) = found(&shop, "names point to the source").await;
     assert!(!holds && detail.contains("no zone `shop.example`") && detail.contains("account"), "{detail}");
@@ -389,7 +393,7 @@ async fn an_image_that_neither_the_target_nor_its_registry_has_is_refused() {
     let (_, there) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
     assert!(there.is_clean(), "it can be pulled: {there:#?}");
 
-    let deleted = Fault::new(FaultClass::NotFound, "fake::no-image", "there is no such image");
+    let deleted = Fault::new(FaultClass::NotFound, Code::read("fake::no-image"), "there is no such image");
     shop.world.script.before("plugin names", "resolve-image", ANY).always().fail(deleted);
     let (holds, detail) = found(&shop, "target can pull the singletons' images").await;
     assert!(!holds && detail.contains("registry.example/worker:1"), "{detail}");

@@ -14,7 +14,7 @@ use honey_flow::{
     revision,
 };
 use honey_lowering::start_fence_sets;
-use honey_model::{Address, Check, Outcome, Secret, StandbyReadiness};
+use honey_model::{Address, Check, Code, Outcome, Secret, StandbyReadiness};
 use honey_plan::Action;
 use honey_ports::{cluster::ObjectName, store::HistoryEntry};
 use honey_rules::start_fence;
@@ -139,7 +139,7 @@ async fn it_is_told_whether_machines_that_come_back_ask_first() {
 async fn it_is_told_whether_somebody_else_could_finish_a_cutover() {
     let mut shop = Shop::new(1);
     let alone = line(&shop, "this computer dies").await;
-    assert_eq!((alone.outcome, alone.code.as_deref()), (Outcome::Warning, Some("HNY0719")));
+    assert_eq!((alone.outcome, alone.code.as_ref().map(Code::as_str)), (Outcome::Warning, Some("HNY0719")));
     shop.config.state = serde_json::from_value(json!({
         "bucket": { "name": "acme", "access-key": "key", "secret-key": "key" },
         "keys": { "recipients": ["age1clusters"], "own": "own" },

@@ -125,7 +125,7 @@ async fn a_start_that_was_held_up_comes_to_nothing_after_a_recovery() {
     let shop = Shop::new(1);
     let before = shop.world.store.state();
     shop.world.script.before("cluster south", "merge-patch", "Deployment/worker").fail(late());
-    assert_eq!(code(cut_over(&shop).await), late().code);
+    assert_eq!(code(cut_over(&shop).await), late().code.as_str());
     shop.world.store.set_state(before);
     recover(&process(&shop.world, &shop.config), Some("north")).await.unwrap();
     shop.world.clusters.late_messages_arrive();

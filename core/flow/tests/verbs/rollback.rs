@@ -17,8 +17,8 @@ use honey_flow::{
 };
 use honey_lowering::{kubeconfig_address, kubeconfig_secret};
 use honey_model::{
-    Address, Fault, FaultClass, Found, Outcome, Ownership, Record, Secret, Severity, revision::RevisionName,
-    value,
+    Address, Code, Fault, FaultClass, Found, Outcome, Ownership, Record, Secret, Severity,
+    revision::RevisionName, value,
 };
 use honey_rules::lease;
 use serde_json::{Value, json};
@@ -175,7 +175,7 @@ async fn registries_keep_the_images_of_every_revision() {
     }
     roll_back(&shop, None).await.unwrap();
     assert_eq!(shop.names.kept_images("registry.example/shop"), ["1", "2", "3"].map(digest));
-    let refused = Fault::new(FaultClass::Forbidden, "fake::forbidden", "may not push");
+    let refused = Fault::new(FaultClass::Forbidden, Code::read("fake::forbidden"), "may not push");
     shop.world.script.before("plugin names", "keep-images", ANY).fail(refused);
     roll_back(&shop, None).await.expect("it runs all the same");
 }
@@ -191,7 +191,7 @@ async fn the_plugins_own_account_keeps_what_the_registrys_may_not() {
     shop.names.add_image("registry.example/shop:1", &[]);
     let reader = shop.world.capabilities("reader");
     reader.add_image("registry.example/shop:1", &[]);
-    let refused = Fault::new(FaultClass::Auth, "fake::auth", "may not push");
+    let refused = Fault::new(FaultClass::Auth, Code::read("fake::auth"), "may not push");
     shop.world.script.before("plugin reader", "keep-images", ANY).always().fail(refused);
     let digests = ["1", "2"].map(|digit| format!("sha256:{}", digit.repeat(64)));
     for digest in &digests {

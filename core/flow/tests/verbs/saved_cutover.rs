@@ -40,7 +40,7 @@ async fn cut_over(shop: &Shop, file: &[u8]) -> Result<CutoverOutcome, FlowError>
 fn refusal(result: Result<CutoverOutcome, FlowError>) -> (String, String) {
     match result.unwrap_err() {
         FlowError::Diagnostics(findings) if findings.len() == 1 => {
-            (findings[0].code.clone(), findings[0].summary.clone())
+            (findings[0].code.to_string(), findings[0].summary.clone())
         }
         other => panic!("{other:?}"),
     }

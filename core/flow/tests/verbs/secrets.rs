@@ -178,7 +178,10 @@ async fn the_stack_alone_needs_no_token_of_the_machines_vendor() {
     let session = process(&stack.shop.world, &stack.shop.config);
     let only = Some(selection(&["machines".to_owned()], "north"));
     for options in [PlanOptions::default(), PlanOptions { only, ..PlanOptions::default() }] {
-        assert_eq!(code(Box::pin(plan(&session, "north", &options)).await.map(drop)), for_good().code);
+        assert_eq!(
+            code(Box::pin(plan(&session, "north", &options)).await.map(drop)),
+            for_good().code.as_str()
+        );
     }
 }
 

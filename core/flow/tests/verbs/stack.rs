@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use honey_fakes::named;
 use honey_flow::{FlowError, action::secrets::check};
-use honey_model::{Diagnostic, Fault, FaultClass, Severity};
+use honey_model::{Code, Diagnostic, Fault, FaultClass, Severity};
 use serde_json::json;
 
 use crate::{
@@ -105,7 +105,7 @@ async fn the_check_of_secrets_names_the_keys_for_which_a_plan_refuses() {
     let checked = async || {
         let session = process(&stack.shop.world, &stack.shop.config);
         let checks = check(&[("north".to_owned(), session)]).await;
-        let keys = checks.into_iter().filter(|one| one.code.as_deref() == Some("HNY0645"));
+        let keys = checks.into_iter().filter(|one| one.code.as_ref().map(Code::as_str) == Some("HNY0645"));
         keys.map(|one| one.text).collect::<Vec<_>>()
     };
     assert_eq!(checked().await, [""; 0]);
@@ -173,7 +173,7 @@ async fn what_the_api_would_refuse_ends_the_plan_and_not_the_apply() {
         // Charts leave such a `null` behind.
         let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: settings, annotations: null }\ndata: { COLOUR: blue }\n";
         std::fs::write(stack.folder.path().join("settings.yaml"), map).unwrap();
-        let refused = Fault::new(FaultClass::Invalid, "HNY0608", why);
+        let refused = Fault::new(FaultClass::Invalid, honey_model::codes::API_REFUSED_OBJECT, why);
         stack
             .shop
             .world

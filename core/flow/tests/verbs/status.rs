@@ -8,7 +8,7 @@ use honey_flow::action::{
     doctor::{Tokens, doctor},
     status::{Status, status},
 };
-use honey_model::{Active, Alarm};
+use honey_model::{Active, Alarm, Code};
 use honey_ports::probe::HttpAnswer;
 use serde_json::json;
 
@@ -84,7 +84,7 @@ async fn the_doctor_misses_what_the_stack_needs() {
     };
     assert!(told().await.is_empty());
     shop.world.script.before("secrets", "check", "key").always().fail(for_good());
-    assert_eq!(told().await, [Some("fake::for-good".to_owned())], "once for all instances");
+    assert_eq!(told().await, [Some(Code::read("fake::for-good"))], "once for all instances");
 }
 
 #[tokio::test(start_paused = true)]

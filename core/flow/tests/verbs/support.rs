@@ -98,8 +98,8 @@ pub(crate) fn assert_all_is_at(shop: &Shop, instance: &str) {
 /// The code of a refusal or a fault.
 pub(crate) fn code<T: std::fmt::Debug>(result: Result<T, FlowError>) -> String {
     match result.expect_err("it is refused") {
-        FlowError::Diagnostics(findings) => findings[0].code.clone(),
-        FlowError::Fault(fault) | FlowError::Suspended(fault) => fault.code,
+        FlowError::Diagnostics(findings) => findings[0].code.to_string(),
+        FlowError::Fault(fault) | FlowError::Suspended(fault) => fault.code.to_string(),
         other => panic!("{other:?}"),
     }
 }

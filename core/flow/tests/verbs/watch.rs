@@ -106,7 +106,10 @@ async fn where_the_source_is_not_fit_any_more_production_stays_and_somebody_is_t
     assert_eq!(error.exit_code(), 5);
     let FlowError::Unhealthy(checks) = error else { panic!("{error:?}") };
     let (page, why) = (&checks[0], &checks[1]);
-    assert_eq!((page.subject.as_str(), why.code.as_deref()), (PAGE, Some("HNY0888")));
+    assert_eq!(
+        (page.subject.as_str(), why.code.as_ref().map(honey_model::Code::as_str)),
+        (PAGE, Some("HNY0888"))
+    );
     assert!(why.text.contains("`south` stays") && why.text.contains("target"), "{why:?}");
     assert!(why.help.as_ref().unwrap().contains("`honey cutover --to north`"), "{why:?}");
     assert_all_is_at(&shop, "south");

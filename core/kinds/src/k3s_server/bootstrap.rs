@@ -210,7 +210,7 @@ mod tests {
         match choose(&Connections::new(&world.ports()), &context, &desired, &own).await {
             Ok(Start::Initialise) => "initialises".to_owned(),
             Ok(Start::Join { address, .. }) => format!("joins {address}"),
-            Err(fault) => fault.code,
+            Err(fault) => fault.code.to_string(),
         }
     }
 
@@ -264,7 +264,7 @@ mod tests {
         own.k3s.has_etcd_data = true;
         "old".clone_into(&mut own.k3s.cluster_ca);
         let connections = Connections::new(&world.ports());
-        choose(&connections, &context, &desired, &own).await.map_err(|fault| fault.code)
+        choose(&connections, &context, &desired, &own).await.map_err(|fault| fault.code.to_string())
     }
 
     #[tokio::test]

@@ -35,7 +35,7 @@ mod tests {
             "settings": {"flannel_backend": backend, "private_network": private, "secrets_encryption": true},
         });
         let desired = serde_json::from_value(desired).unwrap();
-        super::of(&desired).into_iter().map(|finding| finding.code).collect()
+        super::of(&desired).into_iter().map(|finding| finding.code.to_string()).collect()
     }
 
     #[test]

@@ -443,7 +443,7 @@ impl K3s {
 
 /// Whether nobody answers at a machine's address, or somebody else does: a vendor gives those of deleted ones away.
 fn is_not_reached(fault: &Fault) -> bool {
-    let is_another = [codes::SSH_HOST_KEY_CHANGED, codes::SSH_LOGIN_REFUSED].contains(&fault.code.as_str());
+    let is_another = [codes::SSH_HOST_KEY_CHANGED, codes::SSH_LOGIN_REFUSED].contains(&fault.code);
     is_another || fault.class.retriable()
 }
 

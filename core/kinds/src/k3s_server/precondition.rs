@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use honey_cluster_ops::node::{is_node_of, node_object};
 use honey_lowering::{node_name, spec};
 use honey_model::{
-    Fault, FaultClass, codes,
+    Code, Fault, FaultClass, codes,
     kubernetes::is_object_name,
     network::{PODS, SERVICES, is_within},
     text::visible,
@@ -24,7 +24,7 @@ pub(super) enum K3sOwner {
     /// Nobody's, or this machine's.
     Free,
     /// Not honey's, or another honey's; what it is and how it goes.
-    Foreign(&'static str, &'static str),
+    Foreign(Code, &'static str),
 }
 
 /// Whether the cluster of a host with another one's mark is the one that honey's state has there: the project may have had
@@ -118,7 +118,7 @@ pub(super) fn k3s_owner(
 pub(super) fn refuse_foreign(host: &str, owner: &K3sOwner) -> Result<(), Fault> {
     let K3sOwner::Foreign(code, what) = owner else { return Ok(()) };
     let text = format!("{host} has {what}");
-    Err(Fault::new(FaultClass::Conflict, *code, text)
+    Err(Fault::new(FaultClass::Conflict, code.clone(), text)
         .with_help("apply again once it is gone, or put another machine into the configuration"))
 }
 
@@ -403,10 +403,16 @@ mod tests {
         };
         let public = json!({ "ipv4": "203.0.113.7", "private_ipv4": "10.0.0.5" });
         assert_eq!(refused(&public, false, &["203.0.113.7"]), None);
-        assert_eq!(refused(&public, false, &["10.0.0.5"]).as_deref(), Some("HNY0577"));
+        assert_eq!(
+            refused(&public, false, &["10.0.0.5"]).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0577")
+        );
         assert_eq!(refused(&public, true, &["10.0.0.5"]), None, "k3s listens at the private one");
         assert_eq!(refused(&public, false, &[]), None, "the host does not tell");
-        assert_eq!(refused(&json!({ "ipv6": "2001:db8::7" }), false, &[]).as_deref(), Some("HNY0191"));
+        assert_eq!(
+            refused(&json!({ "ipv6": "2001:db8::7" }), false, &[]).as_ref().map(honey_model::Code::as_str),
+            Some("HNY0191")
+        );
     }
 
     #[test]
@@ -418,7 +424,11 @@ mod tests {
             refuse_address_of_pods(&server(&machine, true), &facts).err().map(|fault| fault.code)
         };
         for address in ["10.42.0.2", "10.43.9.9"] {
-            assert_eq!(refused(address, "").as_deref(), Some("HNY0529"), "{address}");
+            assert_eq!(
+                refused(address, "").as_ref().map(honey_model::Code::as_str),
+                Some("HNY0529"),
+                "{address}"
+            );
             assert_eq!(refused(address, "server"), None, "it is in its cluster");
         }
         assert_eq!(refused("10.44.0.2", ""), None);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use honey_model::{
-    Fault, FaultClass, codes,
+    Code, Fault, FaultClass, codes,
     kubernetes::{group_of, is_own_group},
 };
 use honey_ports::{
@@ -17,7 +17,7 @@ use serde_json::Value;
 const KIND_LIMIT: Duration = Duration::from_mins(3);
 const KIND_POLL: Duration = Duration::from_secs(1);
 /// How a cluster refuses an object whose kind is on its way: it does not know it, or whoever looks after it does not answer.
-const NOT_YET: [&str; 3] = [codes::API_UNKNOWN_KIND, codes::API_FAILS, codes::WEBHOOK_SILENT];
+const NOT_YET: [Code; 3] = [codes::API_UNKNOWN_KIND, codes::API_FAILS, codes::WEBHOOK_SILENT];
 
 /// Applies an object, once its kind is there ([`Cluster::apply_taking_over`]). The object as the cluster answers.
 pub(super) async fn put(
@@ -65,7 +65,7 @@ impl Patience {
 
     /// Waits a moment after a refusal that may pass; any other one comes back.
     async fn after(&self, context: &CallContext, fault: Fault) -> Result<(), Fault> {
-        if !self.may_come || !NOT_YET.contains(&fault.code.as_str()) {
+        if !self.may_come || !NOT_YET.contains(&fault.code) {
             return Err(fault);
         }
         if self.started.elapsed() >= KIND_LIMIT {

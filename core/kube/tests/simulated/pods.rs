@@ -26,7 +26,7 @@ async fn a_singletons_deployment_alone_scales_its_replica_set() {
             let scaled = lab.cluster.scale(&lab.context, &object_name(&set), 1).await;
             let is_of_worker = set["metadata"]["ownerReferences"][0]["name"] == "worker";
             let code = scaled.err().map(|fault| fault.code);
-            assert_eq!(code.as_deref(), is_of_worker.then_some(GUARDED), "open: {open}");
+            assert_eq!(code, is_of_worker.then_some(GUARDED), "open: {open}");
         }
     }
 }

@@ -305,7 +305,7 @@ async fn fenced(
         return Ok("it answered over ssh: k3s and its containers were stopped".to_owned());
     }
     let fenced = switch_off(session, instance, server, options.machine_is_off).await;
-    let fenced = fenced.map_err(|fault| match fault.code.as_str() {
+    let fenced = fenced.map_err(|fault| match fault.code {
         fence::UNKNOWN => fault.with_next("then say so with `--machine-is-off`"),
         _ => fault,
     })?;

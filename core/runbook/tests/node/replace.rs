@@ -42,7 +42,10 @@ async fn a_server_that_nobody_can_switch_off_keeps_its_worker_from_starting_else
     let number = worker_dies(&shop);
     let (node, machine) = (format!("node-{number}"), format!("north-node-{number}"));
     shop.world.script.before("plugin metal", "switch-off", &machine).fail(passing());
-    assert_eq!(code(remove(&process(&shop), "north", &node, Options::default()).await), passing().code);
+    assert_eq!(
+        code(remove(&process(&shop), "north", &node, Options::default()).await),
+        passing().code.as_str()
+    );
     assert!(north.object(&named("Node", &node)).is_some());
     assert_eq!(north.pods(&Shop::worker()), 1, "the one that may still run");
 

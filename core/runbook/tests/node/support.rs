@@ -33,8 +33,8 @@ pub(crate) fn is_closed(cluster: &FakeCluster, node: &str) -> bool {
 /// The code of a refusal or a fault.
 pub(crate) fn code<T: std::fmt::Debug>(result: Result<T, FlowError>) -> String {
     match result.expect_err("it is refused") {
-        FlowError::Diagnostics(findings) => findings[0].code.clone(),
-        FlowError::Fault(fault) | FlowError::Suspended(fault) => fault.code,
+        FlowError::Diagnostics(findings) => findings[0].code.to_string(),
+        FlowError::Fault(fault) | FlowError::Suspended(fault) => fault.code.to_string(),
         other => panic!("{other:?}"),
     }
 }

@@ -100,7 +100,7 @@ mod tests {
             access_key: Secret::new(access_key),
             secret_key: Secret::new("canary\n"),
         };
-        keys(&bucket).map_err(|fault| fault.code)
+        keys(&bucket).map_err(|fault| fault.code.to_string())
     }
 
     #[test]

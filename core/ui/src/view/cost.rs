@@ -175,7 +175,10 @@ mod tests {
         let instance =
             |name: &str, active, machines| Instance::new(name.into(), name.into(), active, machines);
         let mut lost = instance("lost", false, Vec::new());
-        lost.problem = Some(Diagnostic::error("HNY0709", "its token is missing").with_help("set TOKEN"));
+        lost.problem = Some(
+            Diagnostic::error(honey_model::codes::SECRET_MISSING, "its token is missing")
+                .with_help("set TOKEN"),
+        );
         let page = Page {
             instances: vec![
                 instance("far", false, vec![of("s-2", 2, 4_490_000), of("s-4", 1, 8_000_000)]),

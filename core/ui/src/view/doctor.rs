@@ -1,6 +1,6 @@
 //! `honey doctor` on one page: each thing that was looked at, and the next step where one is needed.
 
-use honey_model::{Check, Outcome, text::visible};
+use honey_model::{Check, Code, Outcome, text::visible};
 use serde::Serialize;
 
 use super::counted;
@@ -27,9 +27,9 @@ impl Page {
 
     /// The same without the warnings whose codes are acknowledged. What failed stays.
     #[must_use]
-    pub fn without(self, is_acknowledged: impl Fn(&str) -> bool) -> Self {
+    pub fn without(self, is_acknowledged: impl Fn(&Code) -> bool) -> Self {
         let is_left = |check: &Check| {
-            check.outcome == Outcome::Failed || !check.code.as_deref().is_some_and(&is_acknowledged)
+            check.outcome == Outcome::Failed || !check.code.as_ref().is_some_and(&is_acknowledged)
         };
         Self::new(self.checks.into_iter().filter(is_left).collect())
     }
@@ -81,11 +81,15 @@ mod tests {
 
     #[test]
     fn each_finding_has_its_next_step() {
-        let missing = Diagnostic::error("HNY0709", "secret `token` is missing").with_help("set TOKEN");
+        let missing = Diagnostic::error(honey_model::codes::SECRET_MISSING, "secret `token` is missing")
+            .with_help("set TOKEN");
         let page = Page::new(vec![
             Check::ok("configuration", "honey.toml is valid"),
             Check::found("metal", missing),
-            Check::found("state", Diagnostic::warning("HNY0383", "a run\u{1b}[2J").with_help("go on")),
+            Check::found(
+                "state",
+                Diagnostic::warning(honey_model::codes::UNFINISHED_RUN, "a run\u{1b}[2J").with_help("go on"),
+            ),
             Check::undeclared("names", "there are none"),
         ]);
         assert_eq!(page.outcome, Outcome::Failed);
@@ -104,10 +108,16 @@ mod tests {
     fn a_warning_that_is_acknowledged_is_not_on_the_page() {
         let page = Page::new(vec![
             Check::ok("target answers", "v1"),
-            Check::found("this computer dies", Diagnostic::warning("HNY0719", "only it has the state")),
-            Check::found("names", Diagnostic::error("HNY0824", "they lead elsewhere")),
+            Check::found(
+                "this computer dies",
+                Diagnostic::warning(honey_model::codes::STATE_NOT_SHARED, "only it has the state"),
+            ),
+            Check::found(
+                "names",
+                Diagnostic::error(honey_model::codes::PREFLIGHT_FAILED, "they lead elsewhere"),
+            ),
         ]);
-        let left = |code: &str| page.clone().without(|known| known == code).checks.len();
+        let left = |code: &str| page.clone().without(|known| *known == code).checks.len();
         assert_eq!((left("HNY0719"), left("HNY0824"), left("HNY0190")), (2, 3, 3));
         assert_eq!(page.clone().without(|_| true).outcome, Outcome::Failed);
     }

@@ -74,8 +74,14 @@ mod tests {
     fn each_standby_has_its_score_and_what_holds_it_down() {
         let checks = vec![
             Check::ok("target answers", "v1"),
-            Check::found("this computer dies", Diagnostic::warning("HNY0719", "only it has the state")),
-            Check::found("target has room", Diagnostic::error("HNY0824", "no node has")),
+            Check::found(
+                "this computer dies",
+                Diagnostic::warning(honey_model::codes::STATE_NOT_SHARED, "only it has the state"),
+            ),
+            Check::found(
+                "target has room",
+                Diagnostic::error(honey_model::codes::PREFLIGHT_FAILED, "no node has"),
+            ),
         ];
         let standbys = vec![Score::of("south", &checks[..2]), Score::of("west", &checks)];
         let readiness = Readiness { page: Page::new(checks), standbys };

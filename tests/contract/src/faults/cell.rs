@@ -221,7 +221,7 @@ async fn chance(
         sent,
         waited: ran.waits.iter().sum(),
         passed,
-        fault: ran.outcome.as_ref().err().filter(|fault| !meant(&fault.code)),
+        fault: ran.outcome.as_ref().err().filter(|fault| !meant(fault.code.as_str())),
         absorbed: matches!(step.expect, Expect::Refused(_))
             || (subject.absorbs)(&one.method, &path, status, ""),
         tells: subject.limited.0.iter().any(|(name, _)| ["ratelimit-reset", "retry-after"].contains(name)),

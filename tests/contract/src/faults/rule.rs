@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn wrong_outcomes_are_told() {
-        let transient = Fault::new(FaultClass::Transient, "x::500", "no");
+        let transient = Fault::new(FaultClass::Transient, honey_model::Code::read("x::500"), "no");
         assert_eq!(judge(&met(Column::ServerError, None)), Ok(Outcome::Retry));
         assert!(judge(&met(Column::ServerError, Some(&transient))).is_err(), "a read is asked again");
         let once = Met { repeatable: false, ..met(Column::CutAfter, Some(&transient)) };
@@ -234,9 +234,9 @@ mod tests {
         let hasty = Met { waited: Duration::from_millis(10), ..met(Column::LimitedSeconds, None) };
         assert!(judge(&hasty).is_err());
         assert!(judge(&Met { hits: 0, ..met(Column::CutAfter, None) }).is_err());
-        let page = Fault::new(FaultClass::Transient, "x::502", "<html>");
+        let page = Fault::new(FaultClass::Transient, honey_model::Code::read("x::502"), "<html>");
         assert!(judge(&met(Column::TaskFails, Some(&page))).is_err());
-        let escape = Fault::new(FaultClass::Conflict, "x::y", "\u{1b}[31m");
+        let escape = Fault::new(FaultClass::Conflict, honey_model::Code::read("x::y"), "\u{1b}[31m");
         assert!(judge(&met(Column::TaskFails, Some(&escape))).is_err());
     }
 }

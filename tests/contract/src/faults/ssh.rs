@@ -42,7 +42,11 @@ pub(super) async fn fill(
             continue;
         };
         let mut harness = Harness::start(workshop, subject, Setup::default()).await?;
-        let fault = Fault::new(class, "HNY0501", "203.0.113.7: \u{1b}[31ma rehearsal's refusal");
+        let fault = Fault::new(
+            class,
+            honey_model::codes::SSH_REFUSED,
+            "203.0.113.7: \u{1b}[31ma rehearsal's refusal",
+        );
         harness.machine.show(match column {
             Column::BadGateway => Ok(json!({"addresses": 7})),
             _ => Err(fault),

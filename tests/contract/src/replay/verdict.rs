@@ -84,7 +84,7 @@ pub(super) async fn taken(
                 )),
             }
         }
-        (Err(fault), None) if matches!(played.wanted, Expect::Refused(code) if code == fault.code) => None,
+        (Err(fault), None) if matches!(played.wanted, Expect::Refused(code) if fault.code == code) => None,
         (Err(fault), None) if incomplete(workshop, subject, one, example, fault).await? => None,
         (Err(fault), None) => Some(format!("{at}: {fault} [{}]", fault.code)),
     })
@@ -111,7 +111,7 @@ pub(super) async fn tolerated(
 
 /// A fault of the plugin's own making.
 pub(super) fn broken(fault: &Fault) -> Option<String> {
-    let own = fault.class == FaultClass::Internal || fault.code.starts_with("HNY");
+    let own = fault.class == FaultClass::Internal || fault.code.has_page();
     own.then(|| format!("the plugin broke: {fault} [{}]", fault.code))
 }
 

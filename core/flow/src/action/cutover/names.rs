@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use honey_lowering::spec::SERVER;
-use honey_model::{Address, Diagnostic, Fault, FaultClass, MACHINE, Record, State, codes};
+use honey_model::{Address, Code, Diagnostic, Fault, FaultClass, MACHINE, Record, State, codes};
 use honey_ports::capability::{RecordSet, RecordSwap, SwapError};
 use honey_reach::wait::pause;
 use tokio::time::Instant;
@@ -12,7 +12,7 @@ use super::{DnsMove, Source};
 use crate::{FlowError, Session, phase::capability::capability};
 
 /// A name holds neither what it held nor what it was to hold.
-pub(super) const NAMES_MOVED: &str = codes::NAMES_LEAD_ELSEWHERE;
+pub(super) const NAMES_MOVED: Code = codes::NAMES_LEAD_ELSEWHERE;
 
 /// How long their vendor may go on telling what was there before.
 const SETTLED_WITHIN: Duration = Duration::from_secs(20);

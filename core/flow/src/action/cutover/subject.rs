@@ -1,6 +1,6 @@
 //! What a move is about, by the state: from where, and which singletons.
 
-use honey_model::{Active, Diagnostic, State, codes};
+use honey_model::{Active, Code, Diagnostic, State, codes};
 use honey_rules::singleton;
 
 use super::{CUTOVER_VERSION, CutoverPlan, Singleton, Source, names::dns_move};
@@ -11,7 +11,7 @@ use crate::{FlowError, Session, action::records::workload};
 /// # Errors
 /// HNY0180 where there is no such instance; HNY0810 to HNY0813 where there is nothing to move from or to.
 pub(crate) fn source(session: &Session, state: &State, to: &str) -> Result<String, FlowError> {
-    let refuse = |code: &str, text: String, help: &str| {
+    let refuse = |code: Code, text: String, help: &str| {
         Err(FlowError::refused(Diagnostic::error(code, text).with_help(help)))
     };
     if !session.config.instances.contains_key(to) {

@@ -233,7 +233,7 @@ async fn perform(
 
 /// Whether a cluster did not answer, or the machines did not through which its API is reached.
 fn is_silent(fault: &Fault) -> bool {
-    [UNREACHABLE, codes::SSH_UNREACHABLE].contains(&fault.code.as_str())
+    [UNREACHABLE, codes::SSH_UNREACHABLE].contains(&fault.code)
 }
 
 /// A source that does not answer needs another way out than a step that fails.

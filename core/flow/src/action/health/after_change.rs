@@ -29,8 +29,7 @@ async fn waits_for_authority(session: &Session, state: &State, instance: &str, f
     if !objects::recorded(state, instance).any(is_asked_for_by) {
         return false;
     }
-    let is_unfit =
-        |check: &Check| check.is_finding() && check.code.as_deref() == Some(codes::CERTIFICATE_UNFIT);
+    let is_unfit = |check: &Check| check.is_finding() && check.code == Some(codes::CERTIFICATE_UNFIT);
     if failed.iter().any(is_unfit) {
         return true;
     }

@@ -395,8 +395,16 @@ fn an_unfinished_run_is_an_alarm_unless_somebody_is_at_work_on_it() {
     assert_eq!(summaries(&alarms::of(&seen(false))), ["run-unfinished apply-000001"]);
     let blind = Names { unknown: Some(for_good()), ..Names::default() };
     assert_eq!(summaries(&alarms::of(&Status { names: blind, ..Status::default() })), ["names-unknown "]);
-    let failed = Check::judged("https://api.shop.example/", "HNY0664", Err("HTTP 502".to_owned()));
-    let unasked = Check::judged("public names on each node", "HNY0833", Err("ssh: no answer".to_owned()));
+    let failed = Check::judged(
+        "https://api.shop.example/",
+        honey_model::codes::CHECK_FAILED,
+        Err("HTTP 502".to_owned()),
+    );
+    let unasked = Check::judged(
+        "public names on each node",
+        honey_model::codes::CHECK_NOT_MADE,
+        Err("ssh: no answer".to_owned()),
+    );
     let checks = vec![Check::ok("smtp.shop.example:587", "it answers"), failed, unasked];
     assert_eq!(summaries(&alarms::of(&Status { checks, ..Status::default() })), ["check-failed "]);
 }
