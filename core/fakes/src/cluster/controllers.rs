@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 
 use honey_ports::cluster::ObjectName;
-use honey_rules::node::{condition, takes_pods};
+use honey_rules::{
+    node::{condition, takes_pods},
+    singleton::is_held,
+};
 use serde_json::{Value, json};
 
 use super::objects::{Objects, named};
@@ -129,7 +132,7 @@ pub(super) fn end(objects: &mut Objects, pod: &ObjectName) {
     }
 }
 
-/// Pods whose workload is gone end; those whose node is gone are gone with it.
+/// Pods whose workload is gone end; those whose node is gone are gone with it, but for those that the guard holds.
 fn orphans(objects: &mut Objects, workloads: &[(ObjectName, Value)]) {
     let pods: Vec<(ObjectName, Value)> =
         objects.of_kind("Pod").map(|(name, pod)| (name.clone(), pod.clone())).collect();
@@ -137,7 +140,7 @@ fn orphans(objects: &mut Objects, workloads: &[(ObjectName, Value)]) {
         let is_of = |(workload, _): &(ObjectName, Value)| {
             workload.namespace == name.namespace && owner(&pod) == Some((&workload.kind, &workload.name))
         };
-        if pod["spec"]["nodeName"].is_string() && node_of(objects, &pod).is_none() {
+        if pod["spec"]["nodeName"].is_string() && node_of(objects, &pod).is_none() && !is_held(&pod) {
             objects.remove(&name);
         } else if owner(&pod).is_some_and(|(kind, _)| WORKLOADS.contains(&kind))
             && !workloads.iter().any(is_of)
@@ -153,7 +156,7 @@ fn node_of<'a>(objects: &'a Objects, pod: &Value) -> Option<&'a Value> {
 }
 
 fn is_silent(objects: &Objects, pod: &Value) -> bool {
-    node_of(objects, pod).is_some_and(|node| !condition(node, "Ready"))
+    pod["spec"]["nodeName"].is_string() && node_of(objects, pod).is_none_or(|node| !condition(node, "Ready"))
 }
 
 pub(super) fn has_ended(pod: &Value) -> bool {

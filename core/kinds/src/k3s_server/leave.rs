@@ -15,7 +15,7 @@ use honey_reach::{
     connect::{Connections, Machine},
     wait::Waiting,
 };
-use honey_rules::{node::condition, quorum::Members, singleton::is_marked};
+use honey_rules::{node::condition, quorum::Members, singleton::is_held};
 use serde_json::Value;
 
 use super::{
@@ -149,10 +149,10 @@ fn majority_stays(context: &CallContext, members: Members, works: bool) -> Resul
         .with_help(super::quorum::OTHERS_FIRST))
 }
 
-/// A machine that does not answer may go on running what may run only once.
+/// A machine that does not answer may go on running what may run only once, a run of a schedule included.
 async fn nothing_single_runs(api: Api<'_>, node: &str) -> Result<(), Fault> {
     let pods = api.cluster.list(api.context, "v1", "Pod", None, "").await?;
-    let Some(pod) = pods.iter().find(|pod| is_marked(pod) && pod["spec"]["nodeName"] == node) else {
+    let Some(pod) = pods.iter().find(|pod| is_held(pod) && pod["spec"]["nodeName"] == node) else {
         return Ok(());
     };
     let name = shown(&api.context.address);
@@ -171,11 +171,14 @@ mod tests {
     use honey_fakes::{World, context, named};
     use honey_lowering::spec::{self, DRIVER, SERVER};
     use honey_model::{Found, Ownership, Record, State, codes};
-    use honey_ports::host::{Facts, HostTarget};
+    use honey_ports::{
+        cluster::Cluster as _,
+        host::{Facts, HostTarget},
+    };
     use honey_reach::{connect::Connections, kubeconfig::PATH};
     use serde_json::{Value, json};
 
-    use super::clear_place;
+    use super::{clear_place, leave};
 
     /// What the node `two` is like, which was `node-2` at 192.0.2.2.
     #[derive(PartialEq)]
@@ -242,6 +245,43 @@ mod tests {
         }
         let names = nodes.map(|(name, _)| name).into_iter();
         names.filter(|name| cluster.object(&named("Node", name)).is_some()).collect()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_run_of_a_schedule_is_evicted_from_a_node_that_works_and_keeps_any_other_from_leaving() {
+        for node in ["works", "dead", "deleted"] {
+            let world = World::default();
+            let (cluster, context) = (world.clusters.cluster("north"), context(&["north", SERVER, "node-2"]));
+            for (name, address) in [("one", "192.0.2.1"), ("two", "192.0.2.2"), ("three", "192.0.2.3")] {
+                cluster.join(name, address);
+            }
+            let labels = json!({ "honey.dev/runs-once": "digest" });
+            let metadata = json!({ "name": "digest-1", "namespace": "shop", "uid": "run", "labels": labels });
+            let spec = json!({ "nodeName": "two" });
+            cluster.put(&json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }));
+            cluster.node_is_ready("two", node == "works");
+            if node == "deleted" {
+                cluster.delete(&context, &named("Node", "two")).await.unwrap();
+            }
+            world.secrets.keep("k", world.clusters.kubeconfig("north"));
+            let found = Found::new("192.0.2.2", json!({}), json!({ "node_name": "two" }), Ownership::Ours);
+            let mut state = State::empty("shop");
+            state
+                .resources
+                .insert(context.address.clone(), Record::of_found(SERVER, DRIVER, &found, Vec::new()));
+            world.store.set_state(state);
+            let prior: spec::K3s = serde_json::from_value(json!({
+                "machine": { "ipv4": "192.0.2.2" }, "servers": [], "index": 1, "version": "v1.34.6+k3s1", "token": "t",
+                "source": { "installer": { "url": "https://get.k3s.io", "sha256": null } }, "kubeconfig": "k",
+            }))
+            .unwrap();
+            let connections = Connections::new(&world.ports());
+            let left = Box::pin(leave(&connections, &context, &prior, "192.0.2.2", None)).await;
+            let refusal = (node != "works").then_some(codes::SINGLETON_ON_DEAD_NODE);
+            assert_eq!(left.err().map(|fault| fault.code), refusal, "{node}");
+            assert_eq!(cluster.object(&named("Pod", "digest-1")).is_none(), node == "works", "{node}");
+            assert!(world.script.objects("cluster north", "forget-pod").is_empty(), "{node}");
+        }
     }
 
     #[tokio::test(start_paused = true)]
