@@ -14,7 +14,7 @@ use crate::{
     FlowError, Session,
     epoch::{self, Answer},
     instance::no_such,
-    phase::{containers, singleton_status, start_fence},
+    phase::{containers, singleton_status, start_fence, stranded},
 };
 
 /// What was found, and what recovery would record.
@@ -101,6 +101,8 @@ async fn stopped_have_ended(session: &Session, state: &State, instance: &str) ->
         // Nobody scales a lone pod: it works on.
         if one.wanted == 0 && one.pods > 0 && one.object.kind != "Pod" {
             containers::forget_ended(session, cluster.as_ref(), instance, &one.object).await?;
+            stranded::forget(session, cluster.as_ref(), instance, std::slice::from_ref(&one.object), &[])
+                .await?;
             ending::all_gone(cluster.as_ref(), &context, &one.object).await?;
         }
     }

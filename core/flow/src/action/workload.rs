@@ -21,7 +21,10 @@ use super::{
     history,
     records::{object_of, workload},
 };
-use crate::{FlowError, Session, phase::access};
+use crate::{
+    FlowError, Session,
+    phase::{access, stranded},
+};
 
 /// How long its pods may take to become ready.
 const READY_LIMIT: Duration = Duration::from_mins(15);
@@ -166,7 +169,7 @@ fn lasting(workload: &Workload) -> Result<(), FlowError> {
 ///
 /// # Errors
 /// HNY0617 where it wants no pods, or replaces none by itself; where the cluster does not answer or refuses it; HNY0609 or
-/// HNY0610 where the new pods do not come up.
+/// HNY0610 where the new pods do not come up; HNY0826 where a singleton may still run on a node that was deleted.
 pub async fn restart(session: &Session, instance: &str, workload: &Workload) -> Result<(), FlowError> {
     lasting(workload)?;
     let (cluster, context) = (access::cluster(session, instance).await?, context(session, instance));
@@ -186,6 +189,10 @@ pub async fn restart(session: &Session, instance: &str, workload: &Workload) -> 
         let text = format!("{} replaces no pod by itself: {why}", workload.path());
         let finding = Diagnostic::error(codes::NO_SUCH_OBJECT, text);
         return Err(FlowError::refused(finding.with_help("`honey kubectl delete pod NAME` replaces one")));
+    }
+    if workload.singleton {
+        stranded::forget(session, cluster.as_ref(), instance, std::slice::from_ref(&workload.name), &[])
+            .await?;
     }
     // Scaled up by hand, its new pods would be refused until somebody scales it down.
     if workload.singleton && live["spec"]["replicas"].as_u64().is_some_and(|replicas| replicas > 1) {

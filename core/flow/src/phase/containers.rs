@@ -26,7 +26,7 @@ use crate::{FlowError, Session};
 const LIMIT: Duration = Duration::from_mins(2);
 const POLL: Duration = Duration::from_secs(1);
 /// How long one machine may take to answer.
-const ANSWER_LIMIT: Duration = Duration::from_secs(20);
+pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// After this one that did not is asked once more before its kubelet is believed: a connection may be lost by chance.
 const AGAIN: Duration = Duration::from_secs(5);
 const CHANCE: &str = "waiting to ask a machine again that did not say what it runs";
@@ -38,7 +38,7 @@ pub fn pods_of(workload: &Value) -> Option<PodQuery> {
 }
 
 /// Those with these labels in the namespace of an object.
-fn labelled(object: &Value, labels: &Value) -> Option<PodQuery> {
+pub(super) fn labelled(object: &Value, labels: &Value) -> Option<PodQuery> {
     let labels = labels.as_object()?.iter();
     let labels = labels.filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned())));
     let namespace = object["metadata"]["namespace"].as_str().unwrap_or("default").to_owned();
@@ -190,7 +190,7 @@ fn may_be_left_on(node: &str, there: &[Value]) -> bool {
 }
 
 /// None where it was adopted without machines of its own: the API's word is all there is.
-async fn machines(session: &Session, instance: &str) -> Result<Vec<Server>, Fault> {
+pub(super) async fn machines(session: &Session, instance: &str) -> Result<Vec<Server>, Fault> {
     match nodes(session, instance).await {
         Ok(machines) => Ok(machines),
         Err(FlowError::Fault(fault)) => Err(fault),

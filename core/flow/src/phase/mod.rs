@@ -58,6 +58,7 @@ pub mod singleton_status;
 pub(crate) mod singletons;
 pub(crate) mod size;
 pub(crate) mod start_fence;
+pub(crate) mod stranded;
 pub mod strays;
 pub(crate) mod strict_edge;
 pub(crate) mod taken;

@@ -34,6 +34,7 @@ mod saved_cutover;
 mod secrets;
 mod stack;
 mod status;
+mod stranded;
 mod support;
 mod taken;
 mod visitors;

@@ -113,7 +113,8 @@ fn sentence(alarm: &Alarm, remedy: Remedy) -> String {
         ),
         Alarm::NodeNotReady { instance, node, stranger: true } => format!(
             "{0}: node {1}, which is none of honey's, is not Ready; where its machine is gone, \
-             `honey kubectl --provider {0} delete node {1}` takes it out",
+             `honey kubectl --provider {0} delete node {1}` takes it out; a singleton's pod on it stays until it has the \
+             annotation honey.dev/ended=true and is deleted by force",
             name(instance),
             name(node)
         ),

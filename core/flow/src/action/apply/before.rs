@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use honey_lowering::name_active;
+use honey_lowering::{name_active, spec::is_k3s};
 use honey_model::{Address, Choice, Diagnostic, Fault, Observed, Severity, State};
 use honey_plan::{Operation, Plan};
 use honey_ports::host::K3sRole;
 use honey_rules::{
     active_only,
-    singleton::{as_wanted, runs},
+    singleton::{as_wanted, is_running, runs},
 };
 
 use super::{operations::Begun, record::set_rolled_back};
@@ -17,7 +17,7 @@ use crate::{
     action::history,
     epoch,
     image::at_risk,
-    phase::{chosen::key, containers},
+    phase::{chosen::key, containers, singleton_status::name_of, stranded},
     revision,
 };
 
@@ -81,6 +81,8 @@ pub(super) async fn ask_again<'a>(
     if !errors.is_empty() {
         return Err(FlowError::Diagnostics(errors));
     }
+    let all: Vec<&Operation> = operations.clone().into_iter().collect();
+    Box::pin(none_stranded(session, state, instance, &all)).await?;
     // One that nobody ever applied has left nothing behind.
     let starts = operations
         .into_iter()
@@ -88,6 +90,35 @@ pub(super) async fn ask_again<'a>(
         .filter_map(|one| Some(&one.desired.as_ref()?["object"]));
     let starts: Vec<_> = starts.collect();
     Ok(Box::pin(containers::none_left_behind(session, instance, &starts)).await?)
+}
+
+/// A singleton that is changed gets no new pod while its old one is bound to a node that was deleted. Where the run sees to
+/// the k3s of that node, the node comes back, or the pod goes with it.
+async fn none_stranded(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    operations: &[&Operation],
+) -> Result<(), Fault> {
+    let (mut changed, mut coming) = (Vec::new(), Vec::new());
+    for one in operations {
+        let (Some(record), Some(desired)) = (state.resources.get(&one.address), &one.desired) else {
+            continue;
+        };
+        if is_k3s(&one.kind) {
+            coming.extend(record.outputs["node_name"].as_str());
+        } else if is_running(&one.kind, desired) {
+            // A change ends no run of a schedule.
+            changed.extend(
+                name_of(&desired["object"]).filter(|name| !matches!(name.kind.as_str(), "CronJob" | "Job")),
+            );
+        }
+    }
+    if changed.is_empty() {
+        return Ok(());
+    }
+    let Ok(cluster) = session.cluster(instance).await else { return Ok(()) };
+    stranded::forget(session, cluster.as_ref(), instance, &changed, &coming).await
 }
 
 /// The same for a run that had stopped singletons itself, before a server of theirs was changed: they may have moved since, and

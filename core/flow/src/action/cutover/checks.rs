@@ -18,7 +18,7 @@ use crate::{
     action::{records::workload, unfinished::ending},
     epoch,
     image::differing::Images,
-    phase::{containers, strays},
+    phase::{containers, stranded, strays},
 };
 
 /// What came of a check that cannot always be made.
@@ -149,7 +149,7 @@ pub(super) async fn known(
 }
 
 /// Of a pod on a node that does not answer nobody sees the end, and the cutover would wait for it without a
-/// worker anywhere.
+/// worker anywhere. Nor of one whose node was deleted, unless its machine tells.
 pub(super) async fn can_end(
     session: &Session,
     from: &str,
@@ -169,6 +169,12 @@ pub(super) async fn can_end(
                 singleton.name.name,
                 visible(&node.name, 100)
             ));
+        }
+        for pod in pods.iter().filter(|pod| stranded::is_stranded(pod, &nodes)) {
+            Box::pin(stranded::has_ended(session, from, pod)).await.map_err(|fault| match &fault.help {
+                Some(help) => format!("{fault}; {help}"),
+                None => fault.to_string(),
+            })?;
         }
     }
     Ok(format!("{} singletons", singletons.len()))

@@ -24,7 +24,7 @@ use crate::{
     phase::{
         containers, fence,
         singleton_status::{self, SingletonStatus},
-        start_fence,
+        start_fence, stranded,
     },
 };
 
@@ -283,7 +283,8 @@ async fn gone(session: &Session, plan: &CutoverPlan, instance: &str) -> Result<(
     // Side by side: each takes several questions, and no worker runs meanwhile.
     let ends = plan.singletons.iter().map(|Singleton { name, .. }| async move {
         let context = context(session, instance, &name.name);
-        ending::stays_stopped(cluster, &context, name, plan.epoch).await
+        let end = ending::stays_stopped(cluster, &context, name, plan.epoch);
+        stranded::forgetting(session, cluster, instance, name, end).await
     });
     try_join_all(ends).await?;
     let others = unplanned(session, cluster, instance, &plan.singletons).await?;
@@ -308,10 +309,12 @@ async fn ended(session: &Session, plan: &CutoverPlan, instance: &str) -> Result<
         let context = context(session, instance, &name.name);
         match cluster.get(&context, name).await? {
             Some(live) if runs(&live) || name.kind == "CronJob" => {
-                ending::ending_gone(cluster.as_ref(), &context, name).await?;
+                let end = ending::ending_gone(cluster.as_ref(), &context, name);
+                stranded::forgetting(session, cluster.as_ref(), instance, name, end).await?;
             }
             _ => {
-                ending::all_gone(cluster.as_ref(), &context, name).await?;
+                let end = ending::all_gone(cluster.as_ref(), &context, name);
+                stranded::forgetting(session, cluster.as_ref(), instance, name, end).await?;
                 stopped.push(source);
             }
         }
@@ -321,7 +324,8 @@ async fn ended(session: &Session, plan: &CutoverPlan, instance: &str) -> Result<
         // honey does nothing else to a node before this run has ended.
         true => fault.with_help(
             "bring the machine back, or switch it off at its vendor; where nobody can tell and you are sure that it is off, \
-             `kubectl delete node` takes its node out",
+             `kubectl delete node` takes its node out; a singleton's pod that is still on it needs \
+             `kubectl annotate pod NAME honey.dev/ended=true`, then `kubectl delete pod NAME --force`",
         ),
         false => fault,
     })

@@ -1,0 +1,126 @@
+//! Pods of singletons whose node somebody deleted. The guard keeps them on the API, no kubelet is known to end them, and no
+//! successor starts beside them. They are forgotten where their machine is seen to run nothing of them; else whatever would
+//! stop their workload is refused before it does.
+
+use std::{convert::Infallible, time::Duration};
+
+use futures::future::{Either, select};
+use honey_cluster_ops::pods::{removal_by_hand, shown};
+use honey_lowering::kubeconfig_address;
+use honey_model::{Fault, FaultClass, codes, text::visible};
+use honey_ports::{
+    CallContext,
+    cluster::{Cluster, NodeStatus, ObjectName},
+};
+use honey_rules::singleton::is_left;
+use serde_json::Value;
+
+use super::{
+    containers::{ANSWER_LIMIT, labelled, machines},
+    fence::is_off,
+};
+use crate::Session;
+
+/// Most pods end sooner than this, and nobody is asked about them.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// Whether a pod that may work is bound to a node that is none of these.
+pub(crate) fn is_stranded(pod: &Value, known: &[NodeStatus]) -> bool {
+    let is_deleted = |name: &str| !name.is_empty() && known.iter().all(|node| node.name != name);
+    is_left(pod) && pod["spec"]["nodeName"].as_str().is_some_and(is_deleted)
+}
+
+/// Makes sure that the container of such a pod is gone: the machine that was its node says so, or is off. Changes nothing.
+///
+/// # Errors
+/// HNY0826 where it runs, or nobody can tell; where the state does not answer.
+pub(crate) async fn has_ended(session: &Session, instance: &str, pod: &Value) -> Result<(), Fault> {
+    let node = pod["spec"]["nodeName"].as_str().unwrap_or_default();
+    let (state, machines) = (session.ports.store.load().await?, machines(session, instance).await?);
+    let home = machines.iter().find(|server| {
+        let record = state.as_ref().and_then(|state| state.resources.get(&server.k3s_address(instance)));
+        record.is_some_and(|record| record.outputs["node_name"] == node)
+    });
+    let mut help = format!("once you are sure that its container is gone: {}", removal_by_hand(pod));
+    if let (Some(server), Some(query)) = (home, labelled(pod, &pod["metadata"]["labels"])) {
+        let context = session.reading(&server.machine_address(instance));
+        let (quick, queries) = (CallContext { deadline: ANSWER_LIMIT, ..context }, [query]);
+        let first = match session.own.connections.running_pods(&quick, &server.target, &queries).await {
+            Ok(0) => return Ok(()),
+            Ok(_) => format!("`honey apply --provider {instance}` brings the node back"),
+            Err(fault) if fault.class == FaultClass::Canceled => return Err(fault),
+            Err(fault) if is_off(session, instance, server, &fault).await => return Ok(()),
+            Err(_) => {
+                format!("`honey node replace {} --provider {instance}` makes sure of its end", server.name)
+            }
+        };
+        help = format!("{first}; or, {help}");
+    }
+    let text = format!(
+        "the singleton {} may still run on node {}, which was deleted",
+        shown(pod),
+        visible(node, 100)
+    );
+    Err(Fault::new(FaultClass::Conflict, codes::CONTAINERS_MAY_RUN, text).with_help(help))
+}
+
+/// Takes such pods of these workloads off the API, but for those on nodes that are `coming` back. What an API that does not
+/// answer has is left.
+///
+/// # Errors
+/// Those of [`has_ended`], and then none is taken off; where the API does not remove one.
+pub(crate) async fn forget(
+    session: &Session,
+    cluster: &dyn Cluster,
+    instance: &str,
+    workloads: &[ObjectName],
+    coming: &[&str],
+) -> Result<(), Fault> {
+    let context = session.reading(&kubeconfig_address(instance));
+    let mut pods = Vec::new();
+    for workload in workloads {
+        pods.extend(cluster.pods_of(&context, workload).await.unwrap_or_default());
+    }
+    if pods.is_empty() {
+        return Ok(());
+    }
+    let Ok(known) = cluster.nodes(&context).await else { return Ok(()) };
+    pods.retain(|pod| is_stranded(pod, &known) && coming.iter().all(|node| pod["spec"]["nodeName"] != *node));
+    for pod in &pods {
+        Box::pin(has_ended(session, instance, pod)).await?;
+    }
+    for pod in &pods {
+        cluster.forget_pod(&context, pod).await?;
+    }
+    Ok(())
+}
+
+/// Waits for the `end` of a workload's pods, and where that takes a while, forgets such pods of it meanwhile.
+///
+/// # Errors
+/// Those of `end`, which tells of a pod that stays.
+pub(crate) async fn forgetting(
+    session: &Session,
+    cluster: &dyn Cluster,
+    instance: &str,
+    workload: &ObjectName,
+    end: impl Future<Output = Result<(), Fault>>,
+) -> Result<(), Fault> {
+    match select(Box::pin(end), Box::pin(keep_forgetting(session, cluster, instance, workload))).await {
+        Either::Left((ended, _)) => ended,
+        Either::Right((never, _)) => match never {},
+    }
+}
+
+async fn keep_forgetting(
+    session: &Session,
+    cluster: &dyn Cluster,
+    instance: &str,
+    workload: &ObjectName,
+) -> Infallible {
+    loop {
+        tokio::time::sleep(PATIENCE).await;
+        // What nobody can tell now is asked again.
+        let _ = forget(session, cluster, instance, std::slice::from_ref(workload), &[]).await;
+    }
+}
