@@ -24,7 +24,9 @@ use crate::{
 /// Whether the nodes of a cluster can run the program that comes with this honey.
 enum Program {
     Runs,
-    /// Why not, for people.
+    /// Another build of honey has it; what this one lacks, for people.
+    NotBuilt(String),
+    /// Why they cannot, for people.
     Unfit(String),
     /// There are no nodes yet, or they do not say it.
     Unknown,
@@ -34,7 +36,8 @@ enum Program {
 /// a note for each that can have none.
 ///
 /// # Errors
-/// HNY0827 where one would lose its fence because a registry does not tell what its new image runs.
+/// HNY0827 where one would lose its fence because a registry does not tell what its new image runs, or because this
+/// honey was built without the program.
 pub(super) async fn put(
     session: &Session,
     objects: &mut [RenderedObject],
@@ -59,17 +62,19 @@ pub(super) async fn put(
         let own = identity(&entry.object);
         let has_one = recorded(state, instance).find(|applied| identity(applied) == own).map(lease::is_held);
         let why = match &program {
-            Program::Unfit(why) => why.clone(),
+            Program::NotBuilt(why) if has_one == Some(true) => {
+                let help = "use a honey that has it: `rustup target add x86_64-unknown-linux-musl \
+                            aarch64-unknown-linux-musl`, then `cargo xtask build`; or do without the annotation \
+                            `honey.dev/start-fence`, or with `start-fence = false` under [dns]";
+                return Err(would_lose(entry, why, help));
+            }
+            Program::NotBuilt(why) | Program::Unfit(why) => why.clone(),
             Program::Unknown if has_one == Some(false) => "no node says which processor it has".to_owned(),
             Program::Runs | Program::Unknown => {
                 let Err(why) = start_fence::put(&mut entry.object, &name, of_image) else { continue };
                 if has_one == Some(true) && lease::images_to_ask(&entry.object).iter().any(is_withheld) {
-                    let text =
-                        format!("{} would lose its start fence: {}", called(entry), visible(&why, 200));
                     let help = "try again when the registry answers, or write the container's `command` down";
-                    return Err(Diagnostic::error(codes::WOULD_START_SINGLETONS, text)
-                        .with_help(help)
-                        .at("stack"));
+                    return Err(would_lose(entry, &why, help));
                 }
                 why
             }
@@ -84,6 +89,11 @@ pub(super) async fn put(
         );
     }
     Ok(notes)
+}
+
+fn would_lose(entry: &RenderedObject, why: &str, help: &str) -> Diagnostic {
+    let text = format!("{} would lose its start fence: {}", called(entry), visible(why, 200));
+    Diagnostic::error(codes::WOULD_START_SINGLETONS, text).with_help(help).at("stack")
 }
 
 fn is_meant(object: &Value) -> bool {
@@ -102,11 +112,14 @@ async fn program(session: &Session, instance: &str, state: &State) -> Program {
     }
     let programs = &session.ports.lease_programs;
     if programs.is_empty() {
-        return Program::Unfit("this honey was built without the program of leases".to_owned());
+        return Program::NotBuilt("this honey was built without the program of leases".to_owned());
     }
     let Some(processors) = foreseen(session, instance, state).await else { return Program::Unknown };
-    let fitting = lease::processor(&processors, |name| programs.contains_key(name));
-    fitting.err().map_or(Program::Runs, Program::Unfit)
+    match lease::processor(&processors, |name| programs.contains_key(name)) {
+        Ok(_) => Program::Runs,
+        Err(why) if processors.len() == 1 => Program::NotBuilt(why),
+        Err(why) => Program::Unfit(why),
+    }
 }
 
 /// What images run whose containers do not say it. Registries are asked only for those that no instance has behind a fence.
@@ -227,6 +240,18 @@ mod tests {
         assert!(world.script.calls().is_empty(), "nobody is asked");
         let refused = put(&session, of_image("r.io", "b"), &state).await.unwrap_err();
         assert!(refused.severity == Severity::Error && refused.summary.contains("would lose"), "{refused:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_honey_without_the_program_takes_no_fence_away() {
+        let mut world = World::default();
+        let mut session = session(&mut world, true);
+        let (fenced, _) = put(&session, with_command(), &State::empty("l")).await.unwrap();
+        session.ports.lease_programs.clear();
+        let refused = put(&session, with_command(), &applied(&fenced)).await.unwrap_err();
+        assert!(refused.severity == Severity::Error && refused.summary.contains("would lose"), "{refused:?}");
+        let (plain, _) = put(&session, with_command(), &applied(&with_command())).await.unwrap();
+        assert_eq!(plain, with_command(), "it had none");
     }
 
     #[tokio::test(start_paused = true)]
