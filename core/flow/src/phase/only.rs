@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use honey_lowering::spec::FIREWALL;
+use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
 use honey_model::{Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, value};
 use honey_plan::{Part, Selection};
 use honey_rules::images::places;
@@ -43,8 +43,11 @@ pub(crate) async fn wanted(
 ) -> Result<(Wanted, Part), FlowError> {
     let session = request.session;
     let part = |wanted: &Wanted| {
-        let also = also.iter().cloned().chain(in_front(selection, &wanted.desired)).collect();
-        Part::of(selection, &wanted.desired, request.state, &also, &refers)
+        let desired = &wanted.desired;
+        let mut also: BTreeSet<Address> = also.iter().cloned().chain(in_front(selection, desired)).collect();
+        let named = Part::of(selection, desired, request.state, &also, &refers);
+        also.extend(programs(&named, desired));
+        Part::of(selection, desired, request.state, &also, &refers)
     };
     let mut images = BTreeSet::new();
     // Without a stack nothing is asked for beforehand but what a firewall needs.
@@ -115,6 +118,18 @@ fn in_front(selection: &Selection, desired: &Desired) -> Vec<Address> {
         !machines.is_empty() && machines.iter().all(|machine| selection.selects(machine))
     };
     firewalls.filter(named).map(|firewall| firewall.address.clone()).collect()
+}
+
+/// The programs that singletons of a part start with: one that an earlier honey left may not know what they ask of it.
+fn programs(part: &Part, desired: &Desired) -> Vec<Address> {
+    let before = part
+        .observed()
+        .iter()
+        .filter_map(|address| desired.resources.get(address))
+        .flat_map(|one| &one.after);
+    let is_program =
+        |address: &&Address| desired.resources.get(*address).is_some_and(|one| one.kind == LEASE_PROGRAM);
+    before.filter(is_program).cloned().collect()
 }
 
 /// What a resource is made from: references, and what the pods of a workload are started with.
