@@ -32,6 +32,8 @@ struct Machine {
     steps: Vec<Step>,
     boots: u32,
     is_silent: bool,
+    /// Its name servers know no start fence.
+    is_deaf: bool,
     /// Containers that no API knows of.
     hidden: usize,
     /// Pods of others with the labels that somebody asks for, by uid.
@@ -154,6 +156,11 @@ impl FakeHost {
         self.now(|machine| machine.is_silent = !answers);
     }
 
+    /// Whether its name servers know the names of start fences from now on, as they do at first.
+    pub fn resolves(&self, resolves: bool) {
+        self.now(|machine| machine.is_deaf = !resolves);
+    }
+
     /// Somebody restarts it: it names another boot and answers again.
     pub fn restart(&self) {
         self.now(|machine| {
@@ -251,6 +258,10 @@ impl Host for FakeHost {
         };
         let read = || self.with(|machine| queries.iter().map(|query| answer(machine, query)).collect());
         self.hosts.script.call(&self.port, "web", "", read).await
+    }
+
+    async fn hears(&self, _context: &CallContext, name: &str) -> Result<bool, Fault> {
+        self.hosts.script.call(&self.port, "hears", name, || self.with(|machine| !machine.is_deaf)).await
     }
 
     async fn confirm_firewall(&self, _context: &CallContext) -> Result<(), Fault> {

@@ -94,6 +94,9 @@ functions! {
     /// Asks a web address of whoever serves it at this machine's address: the HTTP status, 0 where nobody answers; behind it
     /// the certificate that it shows over TLS, DER in base64, where this machine can read one.
     Web: "h_web" [Text("ADDRESS"), Text("URL")] => Output("web");
+    /// Asks the machine's name servers for a new name below that of a start fence: `yes` where one says either of its values,
+    /// else `no`.
+    Hears: "h_hears" [Text("NAME")] => Output("hears");
 
     /// Installs packages that are missing. Waits at most this many seconds for the package database.
     Packages: "h_packages" [Text("WAIT"), Word(&["refresh", "keep"]), Rest("NAME")] => Step;

@@ -11,6 +11,7 @@ pub const READ_ONLY: &str = concat!(
     include_str!("prelude/snapshots.sh"),
     include_str!("prelude/running.sh"),
     include_str!("prelude/web.sh"),
+    include_str!("prelude/fence.sh"),
 );
 
 /// Base, and every step.

@@ -316,6 +316,12 @@ pub trait Host: Send + Sync {
     /// # Errors
     /// Where the machine cannot be told to ask.
     async fn web(&self, context: &CallContext, queries: &[WebQuery]) -> Result<Vec<WebAnswer>, Fault>;
+    /// Whether the machine's name servers say "may start" or "fenced" of a new name below this one, that of a start fence.
+    /// Who does not within a few seconds does not.
+    ///
+    /// # Errors
+    /// Where the machine cannot be told to ask.
+    async fn hears(&self, context: &CallContext, name: &str) -> Result<bool, Fault>;
     /// Opens a new connection and confirms an armed rule set through it. Confirmed already counts as done.
     ///
     /// # Errors

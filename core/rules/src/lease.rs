@@ -180,6 +180,11 @@ pub fn is_held(object: &Value) -> bool {
     pod(object).into_iter().flat_map(lasting).any(|container| terms_of(container).is_some())
 }
 
+/// The name below which they ask; none where they have neither a lease nor a start fence.
+pub fn asked_name(object: &Value) -> Option<String> {
+    lasting(pod(object)?).find_map(terms_of).map(|(terms, _)| terms.name)
+}
+
 /// Whether one of their containers has a lease, and not a start fence alone.
 pub fn has_lease(object: &Value) -> bool {
     let mut terms = pod(object).into_iter().flat_map(lasting).filter_map(terms_of);

@@ -414,6 +414,18 @@ impl Host for SshHost {
         .await
     }
 
+    async fn hears(&self, context: &CallContext, name: &str) -> Result<bool, Fault> {
+        self.within(context, async {
+            let answer = self.ask(context, &script::hears(name)?, ANSWER_LIMIT, "asking for a name").await?;
+            match answer.result("hears") {
+                Some("yes") => Ok(true),
+                Some("no") => Ok(false),
+                _ => Err(self.malformed("an answer of name servers")),
+            }
+        })
+        .await
+    }
+
     async fn confirm_firewall(&self, context: &CallContext) -> Result<(), Fault> {
         self.within(context, async {
             // Through the rules as they are now: an old connection would prove nothing.

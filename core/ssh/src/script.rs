@@ -289,6 +289,17 @@ pub fn web(queries: &[WebQuery]) -> Result<Secret, Fault> {
     Ok(script.finish())
 }
 
+/// Asks the host's name servers below the name of a start fence. Changes nothing.
+///
+/// # Errors
+/// Where that is no name.
+pub fn hears(name: &str) -> Result<Secret, Fault> {
+    check("name", name, name.split('.').all(is_host_name) && name.len() <= 253)?;
+    let mut script = Script::read_only();
+    script.call(Function::Hears, &[name]);
+    Ok(script.finish())
+}
+
 /// A few words for progress.
 pub fn describe(step: &Step) -> String {
     match step {

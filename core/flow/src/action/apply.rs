@@ -4,6 +4,7 @@
 
 mod before;
 mod conclusion;
+mod first_fence;
 mod operations;
 mod record;
 mod reopen;

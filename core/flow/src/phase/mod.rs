@@ -18,6 +18,7 @@ pub mod estimate;
 pub mod fence;
 pub mod fresh;
 pub(crate) mod given_up_secret;
+pub(crate) mod hearing;
 mod held;
 pub(crate) mod k3s_changes;
 mod k3s_order;

@@ -33,6 +33,7 @@ mod rollback;
 mod saved_cutover;
 mod secrets;
 mod stack;
+mod start_fence;
 mod status;
 mod stranded;
 mod support;

@@ -424,3 +424,16 @@ async fn there_is_no_cutover_to_a_target_that_lacks_a_singleton() {
     assert_eq!(code(refused), "HNY0814");
     assert_all_is_at(&shop, "north");
 }
+
+#[tokio::test(start_paused = true)]
+async fn no_worker_moves_to_where_nobody_would_tell_it_that_it_may_start() {
+    let (shop, check) = (Shop::new(3), "target hears whether it may start");
+    shop.host("south", 2).resolves(false);
+    assert!(score(&shop).await.findings.iter().all(|one| one.check != check), "it asks no name");
+    let command = json!(["/.honey/lease", "start", "fence.shop.example", "--", "/worker"]);
+    change_pods(&shop, "worker", "command", &command);
+    let (holds, detail) = found(&shop, check).await;
+    assert!(!holds && detail.contains("node-2") && detail.contains("start-fence = false"), "{detail}");
+    shop.host("south", 2).resolves(true);
+    assert!(found(&shop, check).await.0);
+}

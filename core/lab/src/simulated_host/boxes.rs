@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::{
     clusters::LabClusters,
     faults::BoxFault,
-    host::{SimulatedHost, lock},
-    start_fence::{self, Resolvers},
+    host::{Resolvers, SimulatedHost, lock},
+    start_fence,
 };
 use crate::{
     vendor::Vendor,
@@ -36,7 +36,7 @@ pub struct Boxes {
     by_id: Mutex<BTreeMap<String, Arc<SimulatedHost>>>,
     clusters: Arc<LabClusters>,
     world: Mutex<Weak<World>>,
-    resolvers: Mutex<Resolvers>,
+    resolvers: Arc<Mutex<Resolvers>>,
 }
 
 /// A listener's task keeps its box alive: without this the boxes of a stopped
@@ -62,7 +62,7 @@ impl std::fmt::Debug for Boxes {
 
 impl Boxes {
     pub(super) fn new(clusters: Arc<LabClusters>) -> Self {
-        Self { by_id: Mutex::default(), clusters, world: Mutex::default(), resolvers: Mutex::default() }
+        Self { by_id: Mutex::default(), clusters, world: Mutex::default(), resolvers: Arc::default() }
     }
 
     /// These vendors tell the boxes where names lead.
@@ -159,7 +159,7 @@ impl Boxes {
 impl MachineHost for Boxes {
     async fn machine_created(&self, world: &Arc<World>, machine: &Machine) -> std::io::Result<()> {
         *lock(&self.world) = Arc::downgrade(world);
-        let host = Arc::new(SimulatedHost::new(machine));
+        let host = Arc::new(SimulatedHost::new(machine, Arc::clone(&self.resolvers)));
         lock(&self.by_id).insert(machine.id.clone(), Arc::clone(&host));
         if machine.power { host.listen(world).await } else { Ok(()) }
     }

@@ -3,7 +3,7 @@
 use std::{
     net::Shutdown,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError, Weak,
         atomic::{AtomicBool, AtomicU32, Ordering},
     },
     time::Duration,
@@ -12,7 +12,13 @@ use std::{
 use tokio::sync::watch;
 
 use super::{disk::Disk, faults::Pending};
-use crate::world::{Machine, World};
+use crate::{
+    vendor::Vendor,
+    world::{Machine, World},
+};
+
+/// Who says where names lead. They hold the world, and so the boxes.
+pub(super) type Resolvers = Vec<Weak<dyn Vendor>>;
 
 pub(super) fn lock<T>(page: &Mutex<T>) -> MutexGuard<'_, T> {
     page.lock().unwrap_or_else(PoisonError::into_inner)
@@ -32,10 +38,12 @@ pub(super) struct SimulatedHost {
     boots: AtomicU32,
     /// Whether its k3s waits for a start fence.
     waits: AtomicBool,
+    /// The same for all boxes of a lab.
+    pub(super) resolvers: Arc<Mutex<Resolvers>>,
 }
 
 impl SimulatedHost {
-    pub(super) fn new(machine: &Machine) -> Self {
+    pub(super) fn new(machine: &Machine, resolvers: Arc<Mutex<Resolvers>>) -> Self {
         Self {
             disk: Mutex::new(Disk::fresh(machine)),
             machine: Mutex::new(machine.clone()),
@@ -46,6 +54,7 @@ impl SimulatedHost {
             commands: Mutex::default(),
             boots: AtomicU32::new(1),
             waits: AtomicBool::new(false),
+            resolvers,
         }
     }
 

@@ -10,8 +10,8 @@ use serde_json::json;
 use super::{
     calls::{self, Call, NotCalls},
     etcd, facts, faults,
-    host::SimulatedHost,
-    k3s,
+    host::{SimulatedHost, lock},
+    k3s, start_fence,
     steps::{self, Ended},
 };
 use crate::world::World;
@@ -152,6 +152,10 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
             Function::EtcdList => etcd::list(host),
             Function::Running => k3s::running(world, host, call).await,
             Function::Web => k3s::web(world, host, call).await,
+            Function::Hears => {
+                let hears = start_fence::hears(&lock(&host.resolvers), call.argument(0));
+                Ended::Result(if hears { "yes" } else { "no" }.to_owned())
+            }
             Function::EtcdStop => etcd::stop(world, host).await,
             Function::EtcdRestore => etcd::restore(world, host, call).await,
             Function::EtcdStart => etcd::start(world, host, call).await,

@@ -9,17 +9,20 @@ use std::{
     time::Duration,
 };
 
-use super::{disk::Disk, host::SimulatedHost, k3s};
+use super::{
+    disk::Disk,
+    host::{Resolvers, SimulatedHost},
+    k3s,
+};
 use crate::{vendor::Vendor, world::World};
 
 /// The address by which the program knows a raised fence.
 const FENCED: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
+/// The one by which it knows that it may start.
+const MAY_START: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 2);
 
 /// Between two questions; real time.
 const PAUSE: Duration = Duration::from_millis(50);
-
-/// Who says where names lead. They hold the world, and so the boxes.
-pub(super) type Resolvers = Vec<Weak<dyn Vendor>>;
 
 /// Starts the installed k3s of a box that boots: before this returns, or else once its fence is down.
 pub(super) async fn boot(world: &Arc<World>, host: &Arc<SimulatedHost>, resolvers: Resolvers) {
@@ -61,6 +64,13 @@ fn asked(disk: &Disk) -> Option<String> {
 fn value<'a>(file: &'a [u8], key: &str) -> Option<&'a str> {
     let rest = std::str::from_utf8(file).ok()?.lines().find_map(|line| line.strip_prefix(key))?;
     Some(rest.trim_matches('\''))
+}
+
+/// Whether a vendor says either of the two for every name below this one.
+pub(super) fn hears(resolvers: &[Weak<dyn Vendor>], name: &str) -> bool {
+    let below = format!("*.{name}");
+    let mut said = resolvers.iter().filter_map(Weak::upgrade).flat_map(|vendor| vendor.leads_to(&below));
+    said.any(|address| [FENCED, MAY_START].contains(&address))
 }
 
 /// By its own records, else by those that stand for every name beside it. A name that is missing fences nothing.

@@ -6,6 +6,7 @@ mod facts;
 mod firewall;
 mod kernel;
 mod login;
+mod names;
 mod node;
 mod packages;
 mod pages;

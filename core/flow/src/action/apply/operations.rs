@@ -19,6 +19,7 @@ use honey_ports::{
 use honey_rules::patience;
 use serde_json::Value;
 
+use super::first_fence::{self, FirstFences};
 use crate::{
     FlowError, Session,
     action::unfinished::{RESUME, command_of},
@@ -77,6 +78,7 @@ pub(super) async fn begin<'a>(
 pub(super) async fn execute(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowError> {
     let started = Instant::now();
     let servers = Arc::new(while_off::servers(session, &begun.plan, &begun.state).await?);
+    let fences = Arc::new(FirstFences::of(session, &begun.plan).await);
     let (earlier, total) = {
         let (done, left) = begun.progress()?;
         (by_action(&done), Some(left.len()))
@@ -91,7 +93,7 @@ pub(super) async fn execute(session: &Session, begun: Begun<'_>) -> Result<Appli
         state,
         known,
         replay,
-        drivers: &AllDrivers { session, servers, fresh },
+        drivers: &AllDrivers { session, servers, fresh, fences },
         store: session.ports.store.as_ref(),
         journal,
         lock,
@@ -149,12 +151,15 @@ struct AllDrivers<'a> {
     servers: Arc<while_off::Servers>,
     /// Machines whose disk is made anew before they are taken over.
     fresh: Arc<BTreeSet<Address>>,
+    /// Singletons that run, and are to ask a name from now on.
+    fences: Arc<FirstFences>,
 }
 
 impl Drivers for AllDrivers<'_> {
     fn driver(&self, name: &str) -> Option<Arc<dyn Driver>> {
         let driver = self.session.driver(name)?;
         let driver = new_machine::around(self.session, driver, &self.fresh);
+        let driver = first_fence::around(self.session, name, driver, &self.fences);
         Some(while_off::around(self.session, name, driver, &self.servers))
     }
 }

@@ -1,10 +1,10 @@
-//! Whether the target can do the work that comes: its etcd, the clocks of its machines, room and images for the pods that are
-//! to start. All of it is asked at once; what follows from the answers is pure.
+//! Whether the target can do the work that comes: its etcd, the clocks and name servers of its machines, room and images for the
+//! pods that are to start. All of it is asked at once; what follows from the answers is pure.
 
 use std::time::Duration;
 
 use futures::future::join_all;
-use honey_lowering::kubeconfig_address;
+use honey_lowering::{kubeconfig_address, start_fence_address};
 use honey_model::{
     Address, Diagnostic, Fault, FaultClass, Severity, State, codes,
     text::{listed, visible},
@@ -12,6 +12,7 @@ use honey_model::{
 use honey_ports::{CallContext, host::Facts};
 use honey_reach::clock;
 use honey_rules::{
+    lease::asked_name,
     pulled::{Pulled, pulled},
     quota::{Refusal, refusals},
     room::{Starting, without_room},
@@ -20,7 +21,14 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{CutoverPlan, Singleton, Source, checks::Judged};
-use crate::{FlowError, Session, image::resolve::gone, phase::servers::nodes};
+use crate::{
+    FlowError, Session,
+    image::resolve::gone,
+    phase::{
+        hearing::{self, Hearing},
+        servers::nodes,
+    },
+};
 
 /// How long a machine may take to tell its time, and a registry whether it has an image.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
@@ -55,13 +63,18 @@ struct Place {
 /// Asks the target's cluster and machines, and the source's cluster for its autoscalers; registries for images that no
 /// node has. Changes nothing.
 pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan) -> Fitness {
-    let (etcd, clocks, place) =
-        futures::join!(etcd(session, &plan.to), clocks(session, &plan.to), observe(session, plan));
+    let (etcd, clocks, heard, place) = futures::join!(
+        etcd(session, &plan.to),
+        clocks(session, &plan.to),
+        Box::pin(heard(session, plan)),
+        observe(session, plan)
+    );
     let (room, warnings) = match &place {
         Ok(place) => (room(place, state, plan), images(place, plan)),
         Err(fault) => (Judged::Unknown(fault.to_string()), Vec::new()),
     };
     let mut checks = vec![("target's etcd works", etcd), ("target's clocks are right", clocks), (ROOM, room)];
+    checks.extend(heard.map(|found| ("target hears whether it may start", found)));
     // A failover would only warn, and waits for no registry.
     if let (Ok(place), Source::Answers) = (&place, plan.source) {
         checks
@@ -117,6 +130,23 @@ async fn clocks(session: &Session, to: &str) -> Judged {
         (format!("{to}/{}", server.name), session.own.connections.facts(&context, &server.target).await)
     });
     agree(&join_all(asked).await)
+}
+
+/// Whether singletons with a start fence or a lease would get an answer there. Nobody is asked where there are none.
+async fn heard(session: &Session, plan: &CutoverPlan) -> Option<Judged> {
+    let name = plan.started().find_map(|(one, _)| asked_name(&one.target))?;
+    let machines = match nodes(session, &plan.to).await {
+        Ok(machines) => machines,
+        Err(error) => return Some(Judged::Unknown(error.to_string())),
+    };
+    let context = session.reading(&start_fence_address(&plan.to));
+    Some(match hearing::ask(session, &context, &machines, &name).await {
+        Hearing::Heard => Judged::Holds(format!("its name servers answer below `{}`", visible(&name, 253))),
+        Hearing::Deaf(why) => {
+            Judged::Fails(format!("{why}, so singletons would not start; {}", hearing::HELP))
+        }
+        Hearing::Unknown(why) => Judged::Unknown(why),
+    })
 }
 
 /// Whether the machines' clocks agree with this one's.

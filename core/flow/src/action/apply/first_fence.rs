@@ -1,0 +1,125 @@
+//! A singleton that runs and is to ask a name from now on, for a start fence or a lease. Its replacement would wait for ever
+//! where that name has no answer, so it is left alone until its machines get one. The records are made by the same run.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use honey_lowering::spec::DRIVER;
+use honey_model::{Address, Fault, FaultClass, Found, KindSchema, codes};
+use honey_plan::{Operation, Plan};
+use honey_ports::{Applied, ApplyRequest, CallContext, Checked, Driver, Target};
+use honey_reach::wait::pause;
+use honey_rules::{lease::asked_name, singleton::is_running};
+use serde_json::Value;
+use tokio::time::Instant;
+
+use crate::{
+    Session,
+    phase::{
+        hearing::{self, Hearing},
+        servers::{Server, nodes},
+    },
+};
+
+/// How long new records may take to be served.
+const LIMIT: Duration = Duration::from_mins(2);
+const POLL: Duration = Duration::from_secs(3);
+
+/// Such singletons of a plan.
+pub(super) struct FirstFences {
+    /// The name that each is to ask.
+    names: BTreeMap<Address, String>,
+    machines: Vec<Server>,
+}
+
+impl FirstFences {
+    /// Asks nobody where there are none.
+    pub(super) async fn of(session: &Session, plan: &Plan) -> Self {
+        let names: BTreeMap<Address, String> = plan.operations.iter().filter_map(new_name).collect();
+        if names.is_empty() {
+            return Self { names, machines: Vec::new() };
+        }
+        // Without any, these singletons say that nobody could be asked.
+        Self { names, machines: Box::pin(nodes(session, &plan.instance)).await.unwrap_or_default() }
+    }
+}
+
+fn new_name(operation: &Operation) -> Option<(Address, String)> {
+    let (prior, desired) = (operation.prior.as_ref()?, operation.desired.as_ref()?);
+    let name = asked_name(&desired["object"])?;
+    let goes_on = is_running(&operation.kind, prior) && is_running(&operation.kind, desired);
+    let is_new = asked_name(&prior["object"]).as_ref() != Some(&name);
+    (goes_on && is_new).then(|| (operation.address.clone(), name))
+}
+
+/// A driver that waits for the answer first; the same one where it has no such singleton.
+pub(super) fn around(
+    session: &Session,
+    name: &str,
+    driver: Arc<dyn Driver>,
+    fences: &Arc<FirstFences>,
+) -> Arc<dyn Driver> {
+    if name != DRIVER || fences.names.is_empty() {
+        return driver;
+    }
+    Arc::new(HeardFirst { session: session.clone(), driver, fences: fences.clone() })
+}
+
+struct HeardFirst {
+    session: Session,
+    driver: Arc<dyn Driver>,
+    fences: Arc<FirstFences>,
+}
+
+#[async_trait]
+impl Driver for HeardFirst {
+    fn schemas(&self) -> &[KindSchema] {
+        self.driver.schemas()
+    }
+
+    fn begin_observation(&self) {
+        self.driver.begin_observation();
+    }
+
+    async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {
+        self.driver.check(kind, desired).await
+    }
+
+    async fn read(&self, context: &CallContext, target: Target<'_>) -> Result<Option<Found>, Fault> {
+        self.driver.read(context, target).await
+    }
+
+    async fn upgrade(&self, kind: &str, from: u32, attributes: &Value) -> Result<Value, Fault> {
+        self.driver.upgrade(kind, from, attributes).await
+    }
+
+    async fn apply(&self, context: &CallContext, request: ApplyRequest<'_>) -> Result<Applied, Fault> {
+        if let Some(name) = self.fences.names.get(&context.address) {
+            self.until_heard(context, name).await?;
+        }
+        self.driver.apply(context, request).await
+    }
+}
+
+impl HeardFirst {
+    async fn until_heard(&self, context: &CallContext, name: &str) -> Result<(), Fault> {
+        let started = Instant::now();
+        loop {
+            let (why, help) = match hearing::ask(&self.session, context, &self.fences.machines, name).await {
+                Hearing::Heard => return Ok(()),
+                Hearing::Deaf(why) => (why, format!("{}, after `honey apply --abandon`", hearing::HELP)),
+                Hearing::Unknown(why) => (
+                    format!("no machine can be asked whether its name servers answer: {why}"),
+                    "`honey apply --resume` asks again: ssh has to reach one of them for that".to_owned(),
+                ),
+            };
+            if started.elapsed() >= LIMIT {
+                let text = format!("it is left running as it is, for it might never start again: {why}");
+                return Err(
+                    Fault::new(FaultClass::Invalid, codes::WOULD_START_SINGLETONS, text).with_help(help)
+                );
+            }
+            pause(context, &format!("waiting: {why}"), POLL).await?;
+        }
+    }
+}
