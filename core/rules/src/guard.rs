@@ -13,7 +13,7 @@
 //!   or is out of service, and that alone brings the successor.
 //! * An eviction without a grace period. Its deletion passes no admission, and the request has only the name of the pod.
 //!
-//! Pure.
+//! As long the pod keeps its marks: by them it is held, and its successor waits. Pure.
 //!
 //! `ValidatingAdmissionPolicy` is part of Kubernetes since 1.30.
 
@@ -60,7 +60,7 @@ pub fn objects<'a>(singletons: impl IntoIterator<Item = &'a Value>, open: bool) 
                 rule("apps", &["UPDATE"], &["deployments/scale", "statefulsets/scale", "replicasets/scale"]),
                 rule("", &["CREATE", "UPDATE"], &["replicationcontrollers"]),
                 rule("", &["UPDATE"], &["replicationcontrollers/scale"]),
-                rule("", &["CREATE", "DELETE"], &["pods"]),
+                rule("", &["CREATE", "UPDATE", "DELETE"], &["pods"]),
                 rule("", &["UPDATE"], &["pods/status"]),
                 rule("", &["CREATE"], &["pods/eviction"]),
                 rule("batch", &["CREATE", "UPDATE"], &["cronjobs"]),
@@ -191,7 +191,7 @@ fn variables(singletons: &[&Value], open: bool) -> Value {
                     variables.selectors[request.namespace].exists(labels, labels.all(key, \
                     key in object.metadata.labels && object.metadata.labels[key] == labels[key]))".to_owned()),
         // A variable is worked out when it is used: those above never where there is no `object`, or a pod that is there already.
-        ("starts", "request.operation != 'DELETE' && !(request.resource.resource == 'pods' && has(request.subResource))".to_owned()),
+        ("starts", "request.resource.resource != 'pods' || (request.operation == 'CREATE' && !has(request.subResource))".to_owned()),
         ("singleton", "variables.starts && \
                        (variables.named || variables.marked || variables.owned || variables.scaled || variables.copied)".to_owned()),
         ("replicas", "has(object.spec.replicas) ? int(object.spec.replicas) : 0".to_owned()),
@@ -207,6 +207,11 @@ fn says(object: &str, annotation: &str) -> String {
     format!("has({all}) && '{annotation}' in {all} && {all}['{annotation}'] == 'true'")
 }
 
+/// CEL: whether a pod has the label by which those of one singleton keep away from each other.
+fn is_labeled(pod: &str) -> String {
+    format!("has({pod}.metadata.labels) && '{LABEL}' in {pod}.metadata.labels")
+}
+
 /// CEL: whether a number is there, and 0.
 fn is_zero(field: &str) -> String {
     format!("has({field}) && int({field}) == 0")
@@ -220,12 +225,12 @@ fn is_over(pod: &str) -> String {
 
 /// CEL about the end of a pod. Every pod's deletion and status is asked about, and an error refuses: so each field is looked
 /// for before it is read, and of other pods only the marks are read.
-fn ending_variables() -> [(&'static str, String); 10] {
+fn ending_variables() -> [(&'static str, String); 11] {
     [
         ("once", format!(
             "request.resource.resource == 'pods' && oldObject != null && \
-             ({} || has(oldObject.metadata.labels) && '{LABEL}' in oldObject.metadata.labels)",
-            says("oldObject", MARK)
+             ({} || {})",
+            says("oldObject", MARK), is_labeled("oldObject")
         )),
         ("ended", says("oldObject", ENDED)),
         ("over", is_over("oldObject")),
@@ -238,6 +243,11 @@ fn ending_variables() -> [(&'static str, String); 10] {
             is_zero("request.options.gracePeriodSeconds")
         )),
         ("abandoned", format!("request.operation == 'UPDATE' && variables.held && {}", is_over("object"))),
+        ("stripped", format!(
+            "request.operation == 'UPDATE' && variables.once && !variables.over && !variables.ended && \
+             (({}) && !({}) || ({}) && !({} && object.metadata.labels['{LABEL}'] == oldObject.metadata.labels['{LABEL}']))",
+            says("oldObject", MARK), says("object", MARK), is_labeled("oldObject"), is_labeled("object")
+        )),
         ("hurried", format!(
             "has(request.subResource) && request.subResource == 'eviction' && has(dyn(object).deleteOptions) && {}",
             is_zero("dyn(object).deleteOptions.gracePeriodSeconds")
@@ -250,7 +260,7 @@ fn ending_variables() -> [(&'static str, String); 10] {
 }
 
 /// What must hold when a pod ends, and what kubectl shows otherwise.
-fn endings() -> [(String, String); 2] {
+fn endings() -> [(String, String); 3] {
     let held = format!(
         "this may run only once, and its container may still run: delete it with a grace period, or once you are sure that \
          its machine is off, say so first: `kubectl annotate pod NAME {ENDED}=true`"
@@ -260,6 +270,10 @@ fn endings() -> [(String, String); 2] {
     [
         ("!variables.forced && !variables.abandoned".to_owned(), held),
         ("!variables.evicted".to_owned(), evicted.to_owned()),
+        (
+            "!variables.stripped".to_owned(),
+            format!("this may run only once: its pod keeps `{MARK}` and `{LABEL}`"),
+        ),
     ]
 }
 

@@ -125,6 +125,31 @@ async fn nobody_ends_a_singletons_pod_on_the_api_who_does_not_say_that_it_has_en
 }
 
 #[tokio::test]
+async fn a_singletons_pod_keeps_what_its_successor_waits_for() {
+    let marks = json!({
+        "annotations": {"honey.dev/singleton": "true"}, "labels": {"honey.dev/runs-once": "worker", "app": "worker"},
+    });
+    for (change, is_taken) in [
+        (json!({"annotations": {"honey.dev/singleton": null}}), false),
+        (json!({"annotations": {"honey.dev/singleton": "false"}}), false),
+        (json!({"labels": {"honey.dev/runs-once": null}}), false),
+        (json!({"labels": {"honey.dev/runs-once": "other"}}), false),
+        (json!({"labels": null}), false),
+        (
+            json!({"labels": {"app": null, "role": "leader"}, "annotations": {"honey.dev/ended": "true"}}),
+            true,
+        ),
+    ] {
+        let (pod, patch) = (format!("{PODS}/a"), json!({"metadata": change}));
+        match with_pod("a", &json!({"metadata": marks})).request("PATCH", &pod, &patch) {
+            Ok(()) => assert!(is_taken, "{patch}"),
+            Err(why) => assert!(!is_taken && why.contains("its pod keeps"), "{patch}: {why}"),
+        }
+        with_pod("a", &json!({})).request("PATCH", &pod, &patch).expect("any other pod");
+    }
+}
+
+#[tokio::test]
 async fn a_singletons_pod_is_evicted_with_a_grace_period_only() {
     for (name, options, is_taken) in [
         ("worker-1-a", json!({"gracePeriodSeconds": 0}), false),

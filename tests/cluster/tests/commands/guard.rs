@@ -76,8 +76,10 @@ pub(crate) fn not_by_force(operator: &Operator, log: &WorkerLog) {
     operator.write("eviction.json", &eviction.to_string());
     let file = operator.home().join("eviction.json").display().to_string();
     let evict = format!("{path}/eviction");
-    let ways: [&[&str]; 3] = [
+    let ways: [&[&str]; 5] = [
         &["delete", "pod", &pod, "--force", "--grace-period=0"],
+        &["annotate", "pod", &pod, "honey.dev/singleton-"],
+        &["label", "pod", &pod, "honey.dev/runs-once-"],
         // As the pod garbage collector begins.
         &[
             "patch",
