@@ -407,7 +407,9 @@ async fn a_cutover_that_is_under_way_is_not_given_up() {
     shop.world.script.before("plugin names", "swap", ANY).kill();
     assert!(shop.world.script.process(cut_over(&shop)).await.is_none());
     let session = process(&shop.world, &shop.config);
-    assert_eq!(code(apply::abandon(&session).await), "HNY0384");
+    let refused = apply::abandon(&session).await;
+    assert!(format!("{refused:?}").contains("`honey cutover --abort`"), "{refused:?}");
+    assert_eq!(code(refused), "HNY0384");
     assert_eq!(resume(&shop).await.unwrap().active, "south");
 }
 

@@ -83,7 +83,14 @@ pub async fn abandon(session: &Session) -> Result<String, FlowError> {
         let ending = ending(store, &name).await;
         if !ending.can_be_given_up {
             let text = format!("the run `{name}` is not given up half-way");
-            let finding = Diagnostic::error(codes::NOTHING_TO_RESUME, text).with_help(ending.describe());
+            let help = match ending.kind {
+                RunKind::Cutover => format!(
+                    "until it has ended, no singleton may run; {}, or take it back: `honey cutover --abort`",
+                    ending.describe()
+                ),
+                _ => ending.describe(),
+            };
+            let finding = Diagnostic::error(codes::NOTHING_TO_RESUME, text).with_help(help);
             return Err(FlowError::refused(finding));
         }
         if ending.kind == RunKind::Cutover
