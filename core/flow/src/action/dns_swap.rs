@@ -11,7 +11,7 @@ use crate::{
     action::cutover::{elsewhere, open_names, swap_names, verify_names},
     epoch,
     instance::no_such,
-    phase::start_fence,
+    phase::{silenced, start_fence},
 };
 
 /// What a swap of the names means.
@@ -38,13 +38,17 @@ pub struct DnsSwap {
 /// Reads who is active and where the names lead, and plans what differs. Changes nothing.
 ///
 /// # Errors
-/// HNY0180 where there is no such instance; HNY0870 where a cluster knows a newer active instance; HNY0815 without
-/// addresses of `to`; HNY0816 where somebody else changed a name; HNY0822 without `[dns]`.
+/// HNY0180 where there is no such instance; HNY0813 where a failover gave it up; HNY0870 where a cluster knows a newer active
+/// instance; HNY0815 without addresses of `to`; HNY0816 where somebody else changed a name; HNY0822 without
+/// `[dns]`.
 pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> {
     if !session.config.instances.contains_key(to) {
         return Err(FlowError::refused(no_such(to, session.config.instances.keys())));
     }
     let state = session.state().await?;
+    if let Some(finding) = silenced::refuse_names(&state, to) {
+        return Err(FlowError::refused(finding));
+    }
     if let Some(finding) = epoch::newer(&state.active, &epoch::ask_all(session, &state).await) {
         return Err(FlowError::refused(finding));
     }

@@ -38,6 +38,14 @@ pub(crate) fn refuse_start(state: &State, instance: &str, observed: &Observed) -
     })
 }
 
+/// Refuses to lead visitors to what a failover gave up.
+pub(crate) fn refuse_names(state: &State, instance: &str) -> Option<Diagnostic> {
+    is_silenced(state, instance).then(|| {
+        let text = format!("a failover gave `{instance}` up, and it has to stay off: it would serve nobody");
+        Diagnostic::error(codes::TARGET_NOT_BUILT, text).with_help(way_out(instance))
+    })
+}
+
 fn describe(instance: &str, epoch: u64) -> String {
     format!(
         "`{instance}` was switched off as the active instance (epoch {epoch}): switched on, it would start its singletons"

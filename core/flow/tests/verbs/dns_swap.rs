@@ -57,6 +57,14 @@ async fn a_fence_that_a_failover_left_open_is_raised_also_where_no_name_has_to_m
 }
 
 #[tokio::test(start_paused = true)]
+async fn what_a_failover_gave_up_gets_no_names() {
+    let shop = Shop::new(1);
+    source_is_cut_off(&shop);
+    fail_over(&shop).await.unwrap();
+    assert_eq!(code(dns_swap::prepare(&process(&shop.world, &shop.config), "north").await), "HNY0813");
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_instance_that_nobody_knows_gets_no_names() {
     let shop = Shop::new(1);
     let session = process(&shop.world, &shop.config);
