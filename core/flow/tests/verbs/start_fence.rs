@@ -36,16 +36,18 @@ async fn about_to_be_fenced() -> SecretStack {
 async fn a_worker_is_left_running_until_its_machines_hear_the_name_that_it_is_to_ask() {
     let stack = about_to_be_fenced().await;
     let (north, host) = (stack.shop.cluster("north"), stack.shop.host("north", 1));
-    let before = north.object(&Shop::worker());
+    // Its version grows whenever a controller reports on it.
+    let specified = || north.object(&Shop::worker()).unwrap()["spec"].clone();
+    let before = specified();
     host.resolves(false);
     let Err(FlowError::Stopped(stopped)) = stack.apply().await else { panic!("it is not stopped") };
     let (address, fault) = &stopped.failed[0];
     assert!(address.name() == "worker" && fault.message.contains("fence.shop.example"), "{fault}");
-    assert_eq!((north.object(&Shop::worker()), workers(&stack.shop)), (before.clone(), (1, 0)));
+    assert_eq!((specified(), workers(&stack.shop)), (before.clone(), (1, 0)));
 
     host.resolves(true);
     Box::pin(apply::resume(&process(&stack.shop.world, &stack.shop.config))).await.unwrap();
-    assert_ne!(north.object(&Shop::worker()), before);
+    assert_ne!(specified(), before);
 }
 
 #[tokio::test(start_paused = true)]
