@@ -52,7 +52,10 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     setup::ensure()?;
     let honey = match &arguments.honey {
-        Some(named) => named.clone(),
+        // It is started in the lab's folder.
+        Some(named) => {
+            std::path::absolute(named).map_err(|error| Failure::File { path: named.clone(), error })?
+        }
         None => build_honey(arguments.release)?,
     };
     let folder = target_directory().join("demo");
