@@ -654,7 +654,7 @@ pub struct Plugin {
 #[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
 pub struct Limits {
-    /// Operations in all.
+    /// Operations in all. One that only waits until its object is ready does not count.
     pub parallel: usize,
     /// Operations of one plugin.
     pub per_plugin: usize,

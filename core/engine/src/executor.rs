@@ -14,7 +14,10 @@ use honey_ports::{
     store::{Journal, Lock, StateStore},
 };
 use serde_json::{Value, value::RawValue};
-use tokio::task::{JoinError, JoinSet};
+use tokio::{
+    sync::mpsc,
+    task::{JoinError, JoinSet},
+};
 
 use crate::{
     limits::Limits,
@@ -153,6 +156,7 @@ pub async fn execute(run: Run<'_>) -> Result<Outcome, Fault> {
         recorder: Recorder::start(run.journal),
         pending: vec![first],
         tasks: JoinSet::new(),
+        waits: mpsc::unbounded_channel(),
         numbers: HashMap::new(),
         outcome: Outcome {
             state,
@@ -192,6 +196,8 @@ struct Executor<'a> {
     /// Results that the next append records.
     pending: Vec<Box<RawValue>>,
     tasks: JoinSet<Finished>,
+    /// By this a running operation says that it only waits.
+    waits: (mpsc::UnboundedSender<u32>, mpsc::UnboundedReceiver<u32>),
     numbers: HashMap<tokio::task::Id, u32>,
     started: HashMap<u32, Instant>,
     outcome: Outcome,
@@ -215,11 +221,18 @@ impl Executor<'_> {
             for at in batch {
                 self.start(at);
             }
-            match self.tasks.join_next_with_id().await {
-                Some(first) => self.joined(first),
-                // Nothing runs, so nothing new can become ready.
-                None if idle && self.pending.is_empty() => return,
-                None => continue,
+            tokio::select! {
+                biased;
+                joined = self.tasks.join_next_with_id() => match joined {
+                    Some(first) => self.joined(first),
+                    // Nothing runs, so nothing new can become ready.
+                    None if idle && self.pending.is_empty() => return,
+                    None => continue,
+                },
+                Some(at) = self.waits.1.recv() => self.schedule.release(at),
+            }
+            while let Ok(at) = self.waits.1.try_recv() {
+                self.schedule.release(at);
             }
             while let Some(next) = self.tasks.try_join_next_with_id() {
                 self.joined(next);
@@ -313,6 +326,7 @@ impl Executor<'_> {
             cancel: self.cancel.clone(),
             progress: self.progress.clone(),
             recorder: self.recorder.clone(),
+            waits: self.waits.0.clone(),
             secrets: self.secrets.clone(),
             checkpoint: earlier.and_then(|earlier| earlier.checkpoint.clone()).or(begun),
             deleted: earlier.is_some_and(|earlier| earlier.deleted),

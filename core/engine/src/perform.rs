@@ -30,6 +30,8 @@ pub(crate) struct OperationTask {
     pub(crate) cancel: Cancel,
     pub(crate) progress: Progress,
     pub(crate) recorder: Recorder,
+    /// Gets its number when it only waits.
+    pub(crate) waits: tokio::sync::mpsc::UnboundedSender<u32>,
     pub(crate) secrets: Option<Arc<dyn Secrets>>,
     /// The last checkpoint, after a crash or a failure.
     pub(crate) checkpoint: Option<(String, Value)>,
@@ -139,6 +141,7 @@ impl OperationTask {
             recorder: self.recorder.clone(),
             address: operation.address.clone(),
             last: Arc::clone(last),
+            waits: (self.at, self.waits.clone()),
         });
         let removing = action == ApplyAction::Delete;
         let is_replacement = operation.action == Action::Replace;

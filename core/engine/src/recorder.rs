@@ -68,6 +68,8 @@ pub(crate) struct Checkpoints {
     pub(crate) recorder: Recorder,
     pub(crate) address: Address,
     pub(crate) last: Arc<Mutex<Option<(String, Value)>>>,
+    /// Its number, and who wants to know that it only waits.
+    pub(crate) waits: (u32, mpsc::UnboundedSender<u32>),
 }
 
 #[async_trait]
@@ -81,5 +83,11 @@ impl Checkpoint for Checkpoints {
         self.recorder.append([entry]).await?;
         *self.last.lock().await = Some((id.to_owned(), progress.clone()));
         Ok(())
+    }
+
+    fn only_waits(&self) {
+        let (at, executor) = &self.waits;
+        // Nobody listens any more when the run was dropped.
+        let _ = executor.send(*at);
     }
 }

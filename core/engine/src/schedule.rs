@@ -104,9 +104,9 @@ impl Schedule {
             && (host.is_none() || on_host < self.limits.per_host.max(1))
     }
 
-    /// It does not run any more. Its followers wait for it no longer only when it succeeded.
-    pub(crate) fn finish(&mut self, at: u32, succeeded: bool) {
-        if let Some((driver, host)) = &self.lanes[at as usize] {
+    /// No limit counts an operation that has started any more. Idempotent.
+    pub(crate) fn release(&mut self, at: u32) {
+        if let Some((driver, host)) = &self.lanes[at as usize].take() {
             self.running -= 1;
             if let Some(running) = self.running_driver.get_mut(driver) {
                 *running -= 1;
@@ -115,6 +115,11 @@ impl Schedule {
                 *running -= 1;
             }
         }
+    }
+
+    /// It does not run any more. Its followers wait for it no longer only when it succeeded.
+    pub(crate) fn finish(&mut self, at: u32, succeeded: bool) {
+        self.release(at);
         if !succeeded {
             return;
         }

@@ -380,7 +380,9 @@ pub(crate) fn object(entry: RenderedObject, instance: &str, active: &Active, sta
     }
     let kind = object["kind"].as_str().unwrap_or_default();
     let is_workload = WORKLOADS.contains(&kind);
-    let wait = is_workload || DONE_FIRST.contains(&kind) || entry.gate && takes_time(&object);
+    let is_slow = is_workload || entry.gate && takes_time(&object);
+    let wait =
+        DONE_FIRST.contains(&kind) || is_slow && (singleton || !annotations::is_not_waited_for(&object));
     StackObject { phase: entry.phase, wait, gate: entry.gate || !is_workload, singleton, object }
 }
 

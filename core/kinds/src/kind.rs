@@ -9,6 +9,8 @@ use serde_json::Value;
 #[async_trait]
 pub(super) trait Kind: Send + Sync {
     fn schema(&self) -> KindSchema;
+    /// As [`honey_ports::Driver::begin_observation`].
+    fn begin_observation(&self) {}
     /// `desired` may hold `null` where a value is not known yet.
     async fn read(&self, context: &CallContext, target: &Target<'_>) -> Result<Option<Found>, Fault>;
     async fn apply(&self, context: &CallContext, request: &ApplyRequest<'_>) -> Result<Applied, Fault>;

@@ -49,11 +49,7 @@ impl HoneyDriver {
             Box::new(kubeconfig::Kubeconfig(connections.clone())),
             Box::new(node_label::NodeLabel(connections.clone())),
             Box::new(node_taint::NodeTaint(connections.clone())),
-            Box::new(kube_object::KubeObject(
-                connections.clone(),
-                kube_object::LastApplied::default(),
-                kube_object::ClaimOwners::default(),
-            )),
+            Box::new(kube_object::KubeObject::new(connections.clone())),
             Box::new(kube_secret::KubeSecret(connections.clone())),
             Box::new(lease_program::LeaseProgram {
                 connections: connections.clone(),
@@ -77,6 +73,10 @@ impl HoneyDriver {
 impl Driver for HoneyDriver {
     fn schemas(&self) -> &[KindSchema] {
         &self.schemas
+    }
+
+    fn begin_observation(&self) {
+        self.kinds.iter().for_each(|kind| kind.begin_observation());
     }
 
     async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {

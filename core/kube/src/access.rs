@@ -1,11 +1,13 @@
 //! Requests to whichever server answers, within the caller's time.
 
 use std::{
+    pin::pin,
     sync::atomic::{AtomicUsize, Ordering},
     time::Duration,
 };
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
+use futures::{AsyncBufReadExt as _, AsyncReadExt as _};
 use honey_model::{Fault, FaultClass};
 use honey_ports::CallContext;
 use http::{Method, Request};
@@ -16,6 +18,11 @@ use crate::fault;
 
 /// The longest that one request may take.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+const USER_AGENT: &str = concat!("honey/", env!("CARGO_PKG_VERSION"));
+
+/// So much is read of one line of a watch, in bytes: an object has a megabyte and a half at most.
+const LONGEST_LINE: u64 = 4 << 20;
 
 /// The pauses between the tries of a request that met a passing failure; as many as there are.
 const PAUSES: ExponentialBuilder =
@@ -117,6 +124,18 @@ impl Access {
         }
     }
 
+    /// The first line of an answer that goes on, as that of a watch does, from the server that answered last. One try, no time
+    /// limit; none where anything goes wrong.
+    pub(crate) async fn first_line(&self, path: &str) -> Option<String> {
+        let endpoint = self.endpoints.get(self.current.load(Ordering::Relaxed))?;
+        let request =
+            Request::get(path).header(http::header::USER_AGENT, USER_AGENT).body(Vec::new()).ok()?;
+        let answer = endpoint.client.request_stream(request).await.ok()?;
+        let mut line = String::new();
+        pin!(answer.take(LONGEST_LINE)).read_line(&mut line).await.ok()?;
+        Some(line)
+    }
+
     async fn with_retries(&self, call: &Call<'_>) -> Result<String, (String, kube::Error)> {
         let mut pauses = PAUSES.build();
         loop {
@@ -154,7 +173,7 @@ impl Access {
                 .uri(call.path)
                 .header(http::header::CONTENT_TYPE, call.content_type)
                 .header(http::header::ACCEPT, "application/json, */*")
-                .header(http::header::USER_AGENT, concat!("honey/", env!("CARGO_PKG_VERSION")))
+                .header(http::header::USER_AGENT, USER_AGENT)
                 .body(call.body.clone())
                 .map_err(|error| (endpoint.name.clone(), kube::Error::HttpError(error)))?;
             match endpoint.client.request_text(request).await {

@@ -6,6 +6,7 @@ use honey_ports::{
     cluster::{ObjectName, Readiness},
 };
 use serde_json::Value;
+use tokio::sync::Semaphore;
 
 use crate::{
     access::{Access, Call},
@@ -14,15 +15,24 @@ use crate::{
     ready::{self, Surroundings},
 };
 
+/// Any number of objects may be waited for at once. So many of them are read at a time, and so many watched.
+const ASKING: usize = 8;
+const WATCHING: usize = 16;
+
 /// One cluster, by whichever of its servers answers.
 pub struct KubeCluster {
     pub(crate) access: Access,
     pub(crate) discovery: Discovery,
+    /// Of all who wait for an object, those that ask the API just now.
+    pub(crate) asking: Semaphore,
+    /// Likewise those that watch theirs, each by a connection of its own.
+    pub(crate) watching: Semaphore,
 }
 
 impl KubeCluster {
     pub(crate) fn new(access: Access) -> Self {
-        Self { access, discovery: Discovery::default() }
+        let [asking, watching] = [ASKING, WATCHING].map(Semaphore::new);
+        Self { access, discovery: Discovery::default(), asking, watching }
     }
 
     pub(crate) async fn read(

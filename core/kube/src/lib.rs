@@ -29,6 +29,7 @@ mod stateful;
 mod strategy;
 mod tools;
 mod wait;
+mod watch;
 mod workload;
 
 pub use cluster::KubeCluster;

@@ -14,7 +14,7 @@ use crate::{
     cluster::KubeCluster,
     expired, explain, fault,
     ready::{self, PATIENCE},
-    stateful,
+    stateful, watch,
 };
 
 /// The pauses between two looks.
@@ -24,6 +24,8 @@ const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
     .with_max_delay(LONGEST)
     .without_max_times();
 const LONGEST: Duration = Duration::from_secs(2);
+/// A pause ends early when the object changes, but not before this: a controller writes it several times in a row.
+const SHORTEST: Duration = Duration::from_millis(25);
 
 /// How long a container that crashes again and again may wait for its next start, or for its image to be asked for again: a
 /// kubelet lets it wait five minutes at most.
@@ -102,7 +104,11 @@ pub(crate) async fn ready(
     // As they were when the waiting began.
     let (mut first_verdict, mut first_restarts) = (None, None);
     loop {
-        let state = match cluster.read(context, name).await {
+        let turn = cluster.asking.acquire().await;
+        let read = cluster.read(context, name).await;
+        let version = read.iter().flatten().find_map(|object| object["metadata"]["resourceVersion"].as_str());
+        let version = version.map(str::to_owned);
+        let state = match read {
             Ok(None) if name.kind == "Job" && name.api_version == "batch/v1" => {
                 Ok(expired::readiness(cluster, context, name).await)
             }
@@ -155,8 +161,17 @@ pub(crate) async fn ready(
             let help = "fix what is named here and run again: what is done stays done";
             return Err(fault::not_up(FaultClass::Timeout, fault::NOT_READY, text, help));
         }
-        let message = trouble.map_or(message, |found| found.text);
-        pace.next(context, &format!("{}: {message}", show(name))).await?;
+        drop(turn);
+        let message = format!("{}: {}", show(name), trouble.map_or(message, |found| found.text));
+        let changed = async {
+            tokio::time::sleep(SHORTEST).await;
+            watch::changed(cluster, context, name, version.as_deref()).await;
+        };
+        tokio::select! {
+            biased;
+            paused = pace.next(context, &message) => paused?,
+            () = changed => {}
+        }
     }
 }
 

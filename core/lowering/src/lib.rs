@@ -13,6 +13,7 @@ mod network;
 pub(crate) mod node;
 mod notifier;
 mod parameters;
+mod phase_end;
 mod public_service;
 mod recorded;
 mod registries;

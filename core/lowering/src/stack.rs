@@ -17,8 +17,8 @@ use honey_rules::{
 use serde_json::{Value, json};
 
 use super::{
-    Lowering, Scopes, cluster::kubeconfig_output, hooks::Releases, own, parameters, registries::of_pods,
-    template::fill_text, uses,
+    Lowering, Scopes, cluster::kubeconfig_output, hooks::Releases, own, parameters, phase_end,
+    registries::of_pods, template::fill_text, uses,
 };
 
 use crate::spec::{self, KUBE_OBJECT, KUBE_SECRET, KubeObject, places_pods};
@@ -91,6 +91,12 @@ impl Lowering<'_> {
             let Some(address) = self.object_address(&object, &kinds) else { continue };
             releases.add(rendered.components.get(&at), &address, &object);
             let place = place_of(&entry.phase);
+            let ended = at.checked_sub(1).map(|before| rendered.objects[before].phase.as_str());
+            if let Some(ended) =
+                ended.filter(|ended| *ended != entry.phase).and_then(|ended| by_phase.get_mut(ended))
+            {
+                phase_end::narrow(&mut self.desired, ended);
+            }
             let uses = uses::uses(&object, &sources);
             let once = object["kind"] == "Job" && object["spec"].get("ttlSecondsAfterFinished").is_some();
             let desired = KubeObject {

@@ -24,6 +24,10 @@ pub trait Checkpoint: Send + Sync {
     /// # Errors
     /// Where it was not written. The operation ends with this fault.
     async fn save(&self, id: &str, progress: &Value) -> Result<(), Fault>;
+
+    /// The change is made, and the operation only waits for its effect from here on. No limit counts it any more: what it
+    /// waits for may need an operation that has not had its turn. Those that come after it still wait until it has ended.
+    fn only_waits(&self) {}
 }
 
 /// A checkpoint that forgets: for reads, which change nothing.

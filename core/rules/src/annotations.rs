@@ -6,8 +6,10 @@ use serde_json::Value;
 use crate::{active_only, metrics, singleton, start_fence};
 
 const PREFIX: &str = "honey.dev/";
+/// With `"false"` an apply does not wait until the object is ready.
+const WAIT: &str = "honey.dev/wait";
 /// Those that say yes or no.
-const SWITCHES: [&str; 3] = [singleton::MARK, active_only::MARK, start_fence::MARK];
+const SWITCHES: [&str; 4] = [singleton::MARK, active_only::MARK, start_fence::MARK, WAIT];
 /// Those that honey reads or writes otherwise.
 const OTHERS: [&str; 5] =
     ["honey.dev/phase", "honey.dev/uses", "honey.dev/epoch", "honey.dev/about", start_fence::COMMANDS];
@@ -30,6 +32,11 @@ pub fn is_hook(object: &Value) -> bool {
     !object["metadata"]["annotations"][HELM_HOOK].is_null()
 }
 
+/// Whether an object counts as done once it is applied, since its author wants that.
+pub fn is_not_waited_for(object: &Value) -> bool {
+    object["metadata"]["annotations"][WAIT] == "false"
+}
+
 /// What is wrong with the annotations of an object, if anything is.
 pub fn refusal(object: &Value) -> Option<String> {
     let annotations = object.pointer("/metadata/annotations")?.as_object()?;
@@ -45,6 +52,11 @@ pub fn refusal(object: &Value) -> Option<String> {
                     "`{name}` is for a singleton that is no Job: nothing else would get a fence"
                 ));
             }
+            if name == WAIT && *value == "false" && must_be_waited_for(object) {
+                return Some(format!(
+                    "`{name}` is not for a Job, a definition or a singleton: what comes after them relies on their being done"
+                ));
+            }
             return left_behind(object).filter(|_| name == active_only::MARK && *value == "true");
         }
         let known = OTHERS.iter().chain(&metrics::ANNOTATIONS).any(|known| known == name);
@@ -53,6 +65,11 @@ pub fn refusal(object: &Value) -> Option<String> {
             format!("honey knows no annotation `{}`; there are {all}", visible(name, 80))
         })
     })
+}
+
+fn must_be_waited_for(object: &Value) -> bool {
+    ["Job", "CustomResourceDefinition"].iter().any(|kind| object["kind"] == *kind)
+        || singleton::is_moved(object)
 }
 
 /// A cutover moves singletons, and waits for what ends by itself. Anything else would go on where it is, and a second one would
@@ -81,6 +98,20 @@ mod tests {
         assert_eq!(with("honey.dev/metrics-store", "https://metrics.example"), None);
         assert!(with("honey.dev/singleton", "True").unwrap().contains("\"True\""));
         assert!(with("honey.dev/singelton", "true").unwrap().contains("singelton"));
+    }
+
+    #[test]
+    fn what_others_rely_on_is_always_waited_for() {
+        let marked = |kind: &str, singleton: &str| {
+            let annotations = json!({"honey.dev/wait": "false", "honey.dev/singleton": singleton});
+            refusal(&json!({"kind": kind, "metadata": {"annotations": annotations}}))
+        };
+        assert_eq!(marked("Deployment", "false"), None);
+        for (kind, singleton) in
+            [("Deployment", "true"), ("Job", "false"), ("CustomResourceDefinition", "false")]
+        {
+            assert!(marked(kind, singleton).unwrap().contains("is not for"), "{kind}");
+        }
     }
 
     #[test]

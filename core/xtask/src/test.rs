@@ -47,11 +47,15 @@ pub(crate) fn run_verb(arguments: &Arguments) -> Result<(), Failure> {
     if specifications.is_none() {
         eprintln!("{}", NO_SPECIFICATIONS.replace('\n', " "));
     }
+    // Before the programs: what one of them printed as it failed is the last that is printed.
+    let examples = match arguments.package {
+        Some(_) => Ok(()),
+        None => run(linting(&["test", "--workspace", "--no-fail-fast", "--doc", "--quiet"], &features)),
+    };
     let passed = programs::run(compiled.programs, specifications.as_deref());
     if arguments.package.is_some() {
         return passed;
     }
-    let examples = run(linting(&["test", "--workspace", "--no-fail-fast", "--doc"], &features));
     passed.and(examples)?;
     match compiled.warnings {
         0 => Ok(()),

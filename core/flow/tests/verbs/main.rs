@@ -19,6 +19,7 @@ mod forget;
 mod health;
 mod images;
 mod kinds;
+mod large;
 mod locks;
 mod migration;
 mod notification;

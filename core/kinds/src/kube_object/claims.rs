@@ -22,7 +22,7 @@ type Listed = HashMap<(String, String), (Instant, BTreeSet<String>)>;
 
 /// In whose names there are volume claims.
 #[derive(Default)]
-pub(crate) struct ClaimOwners(Mutex<Listed>);
+pub(super) struct ClaimOwners(Mutex<Listed>);
 
 impl ClaimOwners {
     /// Whether an object has any. Asks the cluster only for kinds that are not its own, and once for all objects of a namespace

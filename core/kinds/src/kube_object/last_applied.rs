@@ -21,7 +21,7 @@ struct Sent {
 
 /// What this process applied last.
 #[derive(Default)]
-pub(crate) struct LastApplied(Mutex<Known>);
+pub(super) struct LastApplied(Mutex<Known>);
 
 impl LastApplied {
     fn known(&self) -> MutexGuard<'_, Known> {

@@ -8,7 +8,7 @@ use honey_model::{
 };
 use honey_ports::{
     CallContext,
-    cluster::{Cluster, FieldOwner, ObjectName},
+    cluster::{Cluster, FIELD_MANAGER, FieldOwner, ObjectName},
 };
 use honey_reach::wait::pause;
 use serde_json::Value;
@@ -30,6 +30,26 @@ pub(super) async fn put(
     let patience = Patience::with(object["apiVersion"].as_str().unwrap_or_default());
     loop {
         match cluster.apply_taking_over(context, object, earlier, owners).await {
+            Err(fault) => patience.after(context, fault).await?,
+            applied => return applied,
+        }
+    }
+}
+
+/// The same for an object that was not there when it was planned: with one request, unless somebody has made it since.
+pub(super) async fn put_new(
+    context: &CallContext,
+    cluster: &dyn Cluster,
+    object: &Value,
+) -> Result<Value, Fault> {
+    let is_somebodys = |answer: &Value| {
+        let mut owners = answer["metadata"]["managedFields"].as_array().into_iter().flatten();
+        owners.any(|owner| owner["manager"] != FIELD_MANAGER)
+    };
+    let patience = Patience::with(object["apiVersion"].as_str().unwrap_or_default());
+    loop {
+        match cluster.apply(context, object, false).await {
+            Ok(answer) if is_somebodys(&answer) => return put(context, cluster, object, None, &[]).await,
             Err(fault) => patience.after(context, fault).await?,
             applied => return applied,
         }

@@ -7,11 +7,13 @@
 //! only on the active instance: checked here, right before the call, on every
 //! path.
 
+mod as_applied;
 mod claims;
 mod earlier;
 mod facts;
 mod last_applied;
 mod late_kind;
+mod listings;
 mod refusal;
 mod replicas;
 mod started;
@@ -44,12 +46,13 @@ use honey_rules::{
 use serde_json::{Value, json};
 
 use super::{Kind, locator, typed};
-pub(super) use claims::ClaimOwners;
-pub(super) use last_applied::LastApplied;
-
+use as_applied::is_as_applied;
+use claims::ClaimOwners;
 use earlier::earlier;
 pub(crate) use facts::{applied_ownership, found_ownership, going};
-use late_kind::{get, put};
+use last_applied::LastApplied;
+use late_kind::{get, put, put_new};
+use listings::Listings;
 use refusal::is_defined_by_honey;
 pub(crate) use refusal::{in_the_way, refuse_invalid};
 
@@ -64,7 +67,12 @@ const EARLIER: &str = "earlier";
 /// Where they say what pods were started with that nobody has written down.
 const STARTED_WITH: &str = "started_with";
 
-pub(super) struct KubeObject(pub(super) Arc<Connections>, pub(super) LastApplied, pub(super) ClaimOwners);
+pub(super) struct KubeObject {
+    connections: Arc<Connections>,
+    last_applied: LastApplied,
+    claim_owners: ClaimOwners,
+    listings: Listings,
+}
 
 /// Takes those items out of lists of which nothing is known yet: the API takes no `null` in their place.
 fn without_gaps(mut wanted: Value, unknown: &[(String, Reference)]) -> Value {
@@ -114,14 +122,18 @@ impl Kind for KubeObject {
         }
     }
 
+    fn begin_observation(&self) {
+        self.listings.begin();
+    }
+
     async fn read(&self, context: &CallContext, target: &Target<'_>) -> Result<Option<Found>, Fault> {
         let Some(wanted) = target.desired else { return Ok(None) };
         let Resolved { value: raw, unknown } = value::resolve(wanted, &|_| None);
         let desired: spec::KubeObject = typed(Some(&without_gaps(raw.clone(), &unknown)))?;
         let Some(kubeconfig) = desired.kubeconfig.known() else { return Ok(None) };
         let name = name_of(&desired.object)?;
-        let cluster = self.0.cluster(context, kubeconfig).await?;
-        let live = match cluster.get(context, &name).await {
+        let cluster = self.connections.cluster(context, kubeconfig).await?;
+        let live = match self.listings.get(context, cluster.as_ref(), kubeconfig, &name).await {
             // It is there, and nobody converts it between the versions of its kind: it is taken over once somebody does.
             Err(fault) if fault.code == codes::WEBHOOK_SILENT && target.id.is_none() => {
                 let id = identity(context, cluster.as_ref(), &desired.object).await?;
@@ -144,8 +156,9 @@ impl Kind for KubeObject {
             .or_else(|| facts::failed_job(&live))
             .or_else(|| facts::stays_headless(&live, &desired.object));
         let mut asked = effective.object.clone();
-        let earlier = earlier(context, self.0.store.as_ref(), &live).await?;
-        let dry_run = match self.1.left(kubeconfig, &name, &asked, &live) {
+        let earlier = earlier(context, self.connections.store.as_ref(), &live).await?;
+        let stays = is_as_applied(&asked, &live) || self.last_applied.left(kubeconfig, &name, &asked, &live);
+        let dry_run = match stays {
             true => Ok(Some(live.clone())),
             false => cluster.dry_run(context, &asked, earlier.as_ref()).await,
         };
@@ -194,7 +207,7 @@ impl Kind for KubeObject {
             attributes["object"] = singleton::as_wanted(attributes["object"].take(), &live);
         }
         if live["kind"] == "Secret" {
-            let key = self.0.secrets.fingerprint_key().await?;
+            let key = self.connections.secrets.fingerprint_key().await?;
             facts::digest_values(&mut attributes["object"], &desired.object, &key);
         }
         if let Some(wanted) = effective.digests.filter(|_| !desired.uses.is_empty()) {
@@ -210,7 +223,7 @@ impl Kind for KubeObject {
             Err(_) => Some("objects of this kind that the cluster cannot list".to_owned()),
         };
         let owns_volumes =
-            data.is_none() && self.2.have(context, cluster.as_ref(), kubeconfig, &live).await?;
+            data.is_none() && self.claim_owners.have(context, cluster.as_ref(), kubeconfig, &live).await?;
         let data = if owns_volumes { Some("the files of its volumes".to_owned()) } else { data };
         let ownership = found_ownership(&live, target.id.is_some());
         let found = Found::new(id, attributes, json!({}), ownership);
@@ -218,19 +231,20 @@ impl Kind for KubeObject {
     }
 
     async fn apply(&self, context: &CallContext, request: &ApplyRequest<'_>) -> Result<Applied, Fault> {
+        self.listings.end();
         if request.action == ApplyAction::Delete {
             return self.remove(context, request).await;
         }
         let desired: spec::KubeObject = typed(request.desired)?;
         let kubeconfig = desired.kubeconfig.known().ok_or_else(no_cluster)?;
         let name = name_of(&desired.object)?;
-        let cluster = self.0.cluster(context, kubeconfig).await?;
+        let cluster = self.connections.cluster(context, kubeconfig).await?;
         let is_job = name.kind == "Job";
         if is_job && active_only::belongs_to_active(&desired.object) {
             migration::ended(context, cluster.as_ref(), Some(&name)).await?;
         }
         if (desired.singleton && runs(&desired.object)) || active_only::belongs_to_active(&desired.object) {
-            let active = self.0.store.load().await?.map(|state| state.active).unwrap_or_default();
+            let active = self.connections.store.load().await?.map(|state| state.active).unwrap_or_default();
             epoch::enter(context, cluster.as_ref(), &active, &desired.instance).await?;
             if desired.singleton || singleton::is_single_job(&desired.object) {
                 guard::opened(context, cluster.as_ref()).await?;
@@ -285,10 +299,13 @@ impl Kind for KubeObject {
             ending::ending_gone(cluster.as_ref(), context, &name).await?;
         }
         let earlier = request.prior.and_then(|prior| prior.get(EARLIER));
-        let answer = put(context, cluster.as_ref(), &object, earlier, &owners).await?;
-        self.1.remember(kubeconfig, &name, &object, &answer);
+        let answer = match request.action == ApplyAction::Create && live.is_none() && owners.is_empty() {
+            true => put_new(context, cluster.as_ref(), &object).await?,
+            false => put(context, cluster.as_ref(), &object, earlier, &owners).await?,
+        };
+        self.last_applied.remember(kubeconfig, &name, &object, &answer);
         if opens || starts {
-            let active = self.0.store.load().await?.map(|state| state.active).unwrap_or_default();
+            let active = self.connections.store.load().await?.map(|state| state.active).unwrap_or_default();
             epoch::enter(context, cluster.as_ref(), &active, &desired.instance).await?;
             if opens {
                 guard::turn(context, cluster.as_ref(), true, active.epoch()).await?;
@@ -302,6 +319,7 @@ impl Kind for KubeObject {
             }
         }
         if desired.wait {
+            context.checkpoint.only_waits();
             let given = patience::given(&desired.object).unwrap_or_default();
             cluster.wait_ready(context, &name, READY_LIMIT.max(given + VERDICT)).await?;
         }
@@ -322,6 +340,11 @@ impl Kind for KubeObject {
 }
 
 impl KubeObject {
+    pub(super) fn new(connections: Arc<Connections>) -> Self {
+        let (last_applied, claim_owners, listings) = Default::default();
+        Self { connections, last_applied, claim_owners, listings }
+    }
+
     /// `planned`: what live pods were started with by the plan that is applied. Without one the cluster is asked.
     async fn effective(
         &self,
@@ -332,7 +355,7 @@ impl KubeObject {
         planned: Option<uses::Digests>,
     ) -> Result<Effective, Fault> {
         let mut object = desired.object.clone();
-        let mut digests = uses::digests(&self.0, &desired.uses).await?;
+        let mut digests = uses::digests(&self.connections, &desired.uses).await?;
         if let (Some(digests), Some(live)) = (&mut digests, live) {
             uses::keep(digests, &desired.uses, live);
         }
@@ -340,7 +363,7 @@ impl KubeObject {
         let mut started = planned.unwrap_or_default();
         started.extend(live.map(uses::read).unwrap_or_default());
         if let (Some(digests), Some(_), false) = (&digests, live, is_planned) {
-            started::find(context, &self.0, cluster, desired, digests, &mut started).await?;
+            started::find(context, &self.connections, cluster, desired, digests, &mut started).await?;
         }
         match (&digests, live) {
             (Some(digests), _) => uses::annotate(&mut object, digests, live, &started),
@@ -348,7 +371,7 @@ impl KubeObject {
             (None, Some(live)) => uses::annotate_as(&mut object, live),
             (None, None) => {}
         }
-        let store = self.0.store.as_ref();
+        let store = self.connections.store.as_ref();
         let autoscaled = replicas::are_autoscaled(context, store, cluster, desired, live).await?;
         if let Some(live) = live.filter(|_| autoscaled) {
             replicas::leave(&mut object, live);
@@ -360,7 +383,7 @@ impl KubeObject {
         let Some(prior) = request.prior else { return Ok(None) };
         let prior: spec::KubeObject = typed(Some(prior))?;
         let kubeconfig = prior.kubeconfig.known().ok_or_else(no_cluster)?;
-        let cluster = self.0.cluster(context, kubeconfig).await?;
+        let cluster = self.connections.cluster(context, kubeconfig).await?;
         let name = name_of(&prior.object)?;
         cluster.delete(context, &name).await?;
         if prior.singleton && runs(&prior.object) {

@@ -102,9 +102,9 @@ pub(crate) fn run(mut programs: Vec<Program>, specifications: Option<&Path>) -> 
             scope.spawn(|| {
                 while let Some(program) = next() {
                     let started = Instant::now();
-                    let passed = run_one(&program, specifications);
+                    let failure = run_one(&program, specifications).err();
                     if let Ok(mut ended) = ended.lock() {
-                        ended.push((started.elapsed(), program.name, passed));
+                        ended.push((started.elapsed(), program.name, failure));
                     }
                 }
             });
@@ -113,7 +113,8 @@ pub(crate) fn run(mut programs: Vec<Program>, specifications: Option<&Path>) -> 
     report(ended.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner))
 }
 
-fn run_one(program: &Program, specifications: Option<&Path>) -> bool {
+/// The error is what it printed.
+fn run_one(program: &Program, specifications: Option<&Path>) -> Result<(), String> {
     let mut command = Command::new(&program.path);
     command.args(&program.arguments);
     command.current_dir(&program.directory).env("CARGO_MANIFEST_DIR", &program.directory);
@@ -127,18 +128,29 @@ fn run_one(program: &Program, specifications: Option<&Path>) -> bool {
             let seconds = started.elapsed().as_secs();
             // In one piece: others end at the same time.
             let printed = [output.stdout, output.stderr].concat();
-            println!("==== {}: {seconds} s\n{}", program.name, String::from_utf8_lossy(&printed).trim());
-            output.status.success()
+            let printed = String::from_utf8_lossy(&printed);
+            println!("==== {}: {seconds} s\n{}", program.name, printed.trim());
+            if output.status.success() { Ok(()) } else { Err(format!("{printed}\n{}", output.status)) }
         }
-        Err(error) => {
-            println!("==== {}: could not be started: {error}", program.name);
-            false
-        }
+        Err(error) => Err(format!("could not be started: {error}")),
     }
 }
 
-/// What took longest, and what failed.
-fn report(mut ended: Vec<(Duration, String, bool)>) -> Result<(), Failure> {
+/// Of what a program printed as it failed: the beginning of what the test harness says of its failures, and the last lines.
+fn essence(printed: &str) -> String {
+    const FIRST: usize = 120;
+    const LAST: usize = 30;
+    let failures = printed.find("\nfailures:\n").map_or(printed, |at| &printed[at..]);
+    let mut lines: Vec<String> =
+        failures.trim().lines().map(|line| line.chars().take(500).collect()).collect();
+    if lines.len() > FIRST + LAST {
+        lines.splice(FIRST..lines.len() - LAST, ["…".to_owned()]);
+    }
+    lines.join("\n")
+}
+
+/// What took longest, and what failed and how: who keeps only the end of a long log has that.
+fn report(mut ended: Vec<(Duration, String, Option<String>)>) -> Result<(), Failure> {
     ended.sort_by(|one, other| other.cmp(one));
     println!("==== what took longest");
     for (time, name, _) in ended.iter().take(12) {
@@ -150,8 +162,13 @@ fn report(mut ended: Vec<(Duration, String, bool)>) -> Result<(), Failure> {
             println!("{:>6} s  {name}, {judged} its limit of {limit} s", time.as_secs());
         }
     }
-    let failed: Vec<&str> =
-        ended.iter().filter(|(.., passed)| !passed).map(|(_, name, _)| name.as_str()).collect();
+    let mut failed = Vec::new();
+    for (_, name, failure) in &ended {
+        if let Some(printed) = failure {
+            println!("==== {name} FAILED\n{}", essence(printed));
+            failed.push(name.as_str());
+        }
+    }
     if failed.is_empty() {
         Ok(())
     } else {
@@ -165,8 +182,21 @@ mod tests {
 
     #[test]
     fn one_failure_is_named_and_fails_the_run() {
-        let ended = |passed| vec![(Duration::ZERO, "plan/selection".to_owned(), passed)];
+        let ended =
+            |passed: bool| vec![(Duration::ZERO, "plan/selection".to_owned(), (!passed).then(String::new))];
         assert!(report(ended(true)).is_ok());
         assert!(report(ended(false)).is_err_and(|failure| failure.to_string().contains("plan/selection")));
+    }
+
+    #[test]
+    fn why_a_test_failed_is_repeated_without_those_that_passed() {
+        let printed =
+            format!("test a ... ok\n\nfailures:\nleft: 1\n{}test result: FAILED", "more\n".repeat(1000));
+        let essence = essence(&printed);
+        assert!(
+            essence.starts_with("failures:\nleft: 1") && essence.ends_with("test result: FAILED"),
+            "{essence}"
+        );
+        assert_eq!(essence.lines().count(), 151);
     }
 }

@@ -1,0 +1,173 @@
+//! Whether an apply would leave an object as it is, told without asking the cluster. Pure.
+//!
+//! A server-side apply sets the fields that it is sent, and removes those that its manager owned and sends no more ("Field
+//! management" in the documentation of server-side apply). So it changes nothing where honey owns exactly the fields that it
+//! would send, and they have these values. In any doubt the answer is no, and a dry run decides.
+
+use honey_ports::cluster::FIELD_MANAGER;
+use serde_json::{Map, Value};
+
+/// What names an object: nobody owns it.
+const IDENTITY: [&str; 2] = ["apiVersion", "kind"];
+const NAMES: [&str; 2] = ["name", "namespace"];
+
+/// Whether `live` is honey's alone, but for its status, and just as `wanted`.
+pub(super) fn is_as_applied(wanted: &Value, live: &Value) -> bool {
+    let owners = live["metadata"]["managedFields"].as_array().into_iter().flatten();
+    let mut owners = owners.filter(|owner| owner["subresource"] != "status");
+    let (Some(owner), None) = (owners.next(), owners.next()) else { return false };
+    // Fields are named as in the version by which they were applied.
+    let is_honeys = owner["manager"] == FIELD_MANAGER
+        && owner["operation"] == "Apply"
+        && owner["apiVersion"] == wanted["apiVersion"];
+    is_honeys && is_same(&owner["fieldsV1"], &ownable(wanted), live)
+}
+
+fn ownable(wanted: &Value) -> Value {
+    let mut wanted = wanted.clone();
+    let Some(top) = wanted.as_object_mut() else { return wanted };
+    top.retain(|key, _| !IDENTITY.contains(&key.as_str()));
+    if let Some(metadata) = top.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.retain(|key, _| !NAMES.contains(&key.as_str()));
+        if metadata.is_empty() {
+            top.remove("metadata");
+        }
+    }
+    wanted
+}
+
+/// `owned` is a set of fields in the form `FieldsV1`; none before the first apply of something that has any.
+fn is_same(owned: &Value, wanted: &Value, live: &Value) -> bool {
+    let steps = owned.as_object().into_iter().flatten().filter(|(step, _)| *step != ".");
+    let steps: Vec<(&String, &Value)> = steps.collect();
+    match (wanted, live) {
+        // Owned as a whole.
+        _ if steps.is_empty() => wanted == live,
+        (Value::Object(wanted), Value::Object(live)) => same_fields(&steps, wanted, live),
+        (Value::Array(wanted), Value::Array(live)) => same_items(&steps, wanted, live),
+        _ => false,
+    }
+}
+
+fn same_fields(steps: &[(&String, &Value)], wanted: &Map<String, Value>, live: &Map<String, Value>) -> bool {
+    steps.len() == wanted.len()
+        && steps.iter().all(|(step, owned)| {
+            let both = step.strip_prefix("f:").and_then(|field| wanted.get(field).zip(live.get(field)));
+            both.is_some_and(|(wanted, live)| is_same(owned, wanted, live))
+        })
+}
+
+/// Place by place: an apply also puts items into its order.
+fn same_items(steps: &[(&String, &Value)], wanted: &[Value], live: &[Value]) -> bool {
+    steps.len() == wanted.len()
+        && wanted.len() == live.len()
+        && steps.iter().all(|(step, owned)| {
+            let mut pairs = wanted.iter().zip(live).filter(|(_, live)| is_named_by(step, live));
+            matches!((pairs.next(), pairs.next()), (Some((wanted, live)), None) if is_same_item(step, owned, wanted, live))
+        })
+}
+
+/// A part of the key that the manifest leaves out has its default, which the live item need not have: `protocol` of a port.
+fn is_same_item(step: &str, owned: &Value, wanted: &Value, live: &Value) -> bool {
+    let key = key_of(step).unwrap_or_default();
+    let mut defaulted = key.iter().filter(|(field, _)| wanted.get(field).is_none());
+    defaulted.all(|(field, value)| field == "protocol" && value == "TCP") && is_same(owned, wanted, live)
+}
+
+fn key_of(step: &str) -> Option<Map<String, Value>> {
+    serde_json::from_str(step.strip_prefix("k:")?).ok()
+}
+
+fn is_named_by(step: &str, item: &Value) -> bool {
+    match step.strip_prefix("v:") {
+        Some(value) => serde_json::from_str::<Value>(value).is_ok_and(|value| value == *item),
+        None => {
+            key_of(step).is_some_and(|key| key.iter().all(|(field, value)| item.get(field) == Some(value)))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::is_as_applied;
+
+    fn wanted() -> Value {
+        json!({
+            "apiVersion": "v1", "kind": "Service",
+            "metadata": {"name": "web", "namespace": "shop", "finalizers": ["a"]},
+            "spec": {"selector": {"app": "web"}, "ports": [{"name": "a", "port": 80}, {"name": "b", "port": 81}]},
+        })
+    }
+
+    /// With what a real API server adds.
+    fn live() -> Value {
+        let port = json!({".": {}, "f:name": {}, "f:port": {}});
+        let fields = json!({
+            "f:metadata": {"f:finalizers": {"v:\"a\"": {}}},
+            "f:spec": {"f:selector": {}, "f:ports": {
+                "k:{\"port\":80,\"protocol\":\"TCP\"}": port, "k:{\"port\":81,\"protocol\":\"TCP\"}": port,
+            }},
+        });
+        let mut live = wanted();
+        live["metadata"]["managedFields"] = json!([
+            {"manager": "honey", "operation": "Apply", "apiVersion": "v1", "fieldsV1": fields},
+            {"manager": "k3s", "operation": "Update", "subresource": "status"},
+        ]);
+        live["spec"]["clusterIP"] = json!("10.43.0.7");
+        for at in 0..2 {
+            live["spec"]["ports"][at]["protocol"] = json!("TCP");
+        }
+        live
+    }
+
+    #[test]
+    fn defaults_and_a_status_are_no_change() {
+        assert!(is_as_applied(&wanted(), &live()));
+    }
+
+    #[test]
+    fn whatever_else_is_wanted_is_left_to_a_dry_run() {
+        let changes: [fn(&mut Value); 9] = [
+            |one| one["spec"]["selector"]["app"] = json!("api"),
+            |one| one["spec"]["selector"] = json!({}),
+            |one| one["spec"]["clusterIP"] = json!("10.43.0.7"),
+            |one| drop(one["spec"].as_object_mut().unwrap().remove("selector")),
+            |one| drop(one["spec"]["ports"][0].as_object_mut().unwrap().remove("name")),
+            |one| drop(one["spec"]["ports"].as_array_mut().unwrap().pop()),
+            |one| one["spec"]["ports"].as_array_mut().unwrap().reverse(),
+            |one| one["metadata"]["finalizers"] = json!(["b"]),
+            |one| one["apiVersion"] = json!("v2"),
+        ];
+        for change in changes {
+            let mut other = wanted();
+            change(&mut other);
+            assert!(!is_as_applied(&other, &live()), "{other}");
+        }
+    }
+
+    #[test]
+    fn so_is_whatever_somebody_else_has_touched() {
+        let changes: [fn(&mut Value); 5] = [
+            |one| one["spec"]["selector"]["tier"] = json!("front"),
+            |one| one["metadata"]["managedFields"][1]["subresource"] = Value::Null,
+            |one| one["metadata"]["managedFields"][0]["manager"] = json!("kubectl"),
+            |one| one["metadata"]["managedFields"][0]["operation"] = json!("Update"),
+            |one| one["metadata"]["managedFields"] = Value::Null,
+        ];
+        for change in changes {
+            let mut other = live();
+            change(&mut other);
+            assert!(!is_as_applied(&wanted(), &other), "{other}");
+        }
+    }
+
+    #[test]
+    fn a_port_of_another_protocol_is_another_port() {
+        let mut live = live();
+        live["spec"]["ports"][0]["protocol"] = json!("UDP");
+        let text = live.to_string().replace(r#"80,\"protocol\":\"TCP"#, r#"80,\"protocol\":\"UDP"#);
+        assert!(!is_as_applied(&wanted(), &serde_json::from_str(&text).unwrap()));
+    }
+}

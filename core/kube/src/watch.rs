@@ -1,0 +1,59 @@
+//! Hearing at once that an object has changed. Only a hint: whoever waits reads the object by itself, and again after a pause
+//! if nothing was heard. So a watch that is refused, dropped or too old costs a pause and nothing else.
+
+use honey_ports::{CallContext, cluster::ObjectName};
+use serde_json::Value;
+
+use crate::{cluster::KubeCluster, discovery::segment};
+
+/// The server ends a watch by itself after so many seconds: it is dropped long before.
+const SECONDS: u32 = 10;
+
+/// Ends when the object is no longer of this version. Never where that is not heard.
+pub(crate) async fn changed(
+    cluster: &KubeCluster,
+    context: &CallContext,
+    name: &ObjectName,
+    version: Option<&str>,
+) {
+    if heard(cluster, context, name, version).await.is_none() {
+        std::future::pending::<()>().await;
+    }
+}
+
+async fn heard(
+    cluster: &KubeCluster,
+    context: &CallContext,
+    name: &ObjectName,
+    version: Option<&str>,
+) -> Option<()> {
+    let version = version?;
+    let _turn = cluster.watching.try_acquire().ok()?;
+    let place =
+        cluster.discovery.place(&cluster.access, context, &name.api_version, &name.kind).await.ok()??;
+    let path = format!(
+        "{}?watch=true&timeoutSeconds={SECONDS}&resourceVersion={}&fieldSelector={}",
+        place.list(Some(name.namespace.as_deref().unwrap_or("default"))),
+        segment(version),
+        segment(&format!("metadata.name={}", name.name)),
+    );
+    is_change(&cluster.access.first_line(&path).await?).then_some(())
+}
+
+fn is_change(line: &str) -> bool {
+    serde_json::from_str::<Value>(line)
+        .is_ok_and(|event| event["type"] == "MODIFIED" || event["type"] == "DELETED")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_change;
+
+    #[test]
+    fn a_watch_that_ends_or_is_too_old_wakes_nobody() {
+        assert!(is_change("{\"type\":\"MODIFIED\",\"object\":{}}\n"));
+        for line in ["", "{\"type\":\"MODI", "{\"type\":\"ERROR\",\"object\":{\"code\":410}}\n"] {
+            assert!(!is_change(line), "{line}");
+        }
+    }
+}
