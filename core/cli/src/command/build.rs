@@ -7,7 +7,7 @@ mod pin;
 use std::{ffi::OsString, io::ErrorKind};
 
 use clap::{Args, ValueEnum};
-use honey_model::{Diagnostic, codes};
+use honey_model::{Diagnostic, codes, text::visible};
 use serde_json::json;
 
 use self::image::Image;
@@ -48,7 +48,7 @@ Examples:
   honey build api --tag trial --no-push
   honey build --skip-build --tag 3f2a9c1d04be";
 
-/// A program that builds images from a Dockerfile. All three understand the same words.
+/// A program that builds images from a Dockerfile. All three build and push by the same words.
 #[derive(Clone, Copy, ValueEnum)]
 enum Builder {
     Docker,
@@ -63,6 +63,18 @@ impl Builder {
             Self::Podman => "podman",
             Self::Buildah => "buildah",
         }
+    }
+
+    /// The processor that an image of this machine is for, where the builder tells: `amd64`.
+    async fn processor(self, tag: &str) -> Option<String> {
+        let question: &[&str] = match self {
+            Self::Docker | Self::Podman => &["image", "inspect", "--format", "{{.Architecture}}"],
+            Self::Buildah => &["inspect", "--type", "image", "--format", "{{.OCIv1.Architecture}}"],
+        };
+        let mut command = tokio::process::Command::new(self.program());
+        let output = command.args(question).arg(tag).output().await.ok()?;
+        let told = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        (output.status.success() && !told.is_empty()).then_some(told)
     }
 }
 
@@ -83,8 +95,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             None => installed().await?,
         };
         for image in &images {
-            context.output.message(&format!("building {}", image.tags()[0]));
-            execute(builder, image.build()).await?;
+            build(context, builder, image).await?;
         }
         // The tags that clusters follow move when everything is there.
         let tags: Vec<Vec<String>> = images.iter().map(Image::tags).collect();
@@ -100,6 +111,23 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         context.output.show(|_| human.collect::<String>() + next.as_str(), &document)?;
         Ok(Exit::Done)
     })
+}
+
+/// Builds one image. Whatever `--platform` says, podman and buildah take layers `FROM scratch` out of their cache that were
+/// made for another processor, and the image is then for that one. What is still for another one without the cache is so by
+/// its Dockerfile: the plan judges whether a machine can run it.
+async fn build(context: &Context, builder: Builder, image: &Image) -> Result<(), Failure> {
+    let tag = image.tags().remove(0);
+    context.output.message(&format!("building {tag}"));
+    let mut arguments = image.build();
+    execute(builder, arguments.clone()).await?;
+    let Some(other) = builder.processor(&tag).await.filter(|found| found != image.platform) else {
+        return Ok(());
+    };
+    let (other, wanted) = (visible(&other, 40), image.platform);
+    context.output.message(&format!("{tag} is for {other}, not for {wanted}: building it without the cache"));
+    arguments.insert(1, "--no-cache".into());
+    execute(builder, arguments).await
 }
 
 /// What brings these images to a cluster.

@@ -25,6 +25,17 @@ context = "sources/web"
 dockerfile = "Containerfile"
 "#;
 
+/// Writes down what it is told to do. Asked for the processor of an image, it says what stands in a file beside it.
+const BUILDER: &str = r#"#!/bin/sh
+case $1 in
+version) exit ;;
+image | inspect) read -r processor < "${0%/*}/processor" && echo "$processor"; exit ;;
+esac
+echo "$*" >> "${0%/*}/told"
+echo progress
+[ ! -e "${0%/*}/broken" ]
+"#;
+
 /// A place with sources in a repository, and a builder that writes down what it is told.
 fn place() -> Place {
     let place = Place::with(CONFIGURATION);
@@ -32,8 +43,7 @@ fn place() -> Place {
         std::fs::create_dir_all(place.path().join(folder)).unwrap();
     }
     let builder = place.path().join("bin/docker");
-    let script = "#!/bin/sh\n[ \"$1\" = version ] && exit\necho \"$*\" >> \"${0%/*}/told\"\necho progress\n[ ! -e \"${0%/*}/broken\" ]\n";
-    std::fs::write(&builder, script).unwrap();
+    std::fs::write(&builder, BUILDER).unwrap();
     std::fs::set_permissions(&builder, std::fs::Permissions::from_mode(0o755)).unwrap();
     std::fs::write(place.path().join("sources/Dockerfile"), "FROM scratch\n").unwrap();
     git(&place, &["init", "--quiet"]);
@@ -88,6 +98,22 @@ fn images_are_built_for_the_clusters_processor_and_pushed_under_two_tags() {
     );
     let document: serde_json::Value = serde_json::from_str(&stdout(&output)).unwrap();
     assert_eq!(document["images"][0]["tags"][0], format!("{api}:{commit}"));
+}
+
+#[test]
+fn an_image_that_comes_out_for_another_processor_is_built_again_without_the_cache() {
+    let image = "registry.example/shop/api:trial";
+    let options = format!("--platform linux/arm64 --tag {image} --target api --build-arg GO=1.26 sources");
+    for (processor, builds) in [("arm64\n", &["build"][..]), ("amd64\n", &["build", "build --no-cache"][..])]
+    {
+        let place = place();
+        std::fs::write(place.path().join("bin/processor"), processor).unwrap();
+        let output = build(&place, &["api", "--tag", "trial"]);
+        assert!(output.status.success(), "{output:?}");
+        let mut told: Vec<String> = builds.iter().map(|words| format!("{words} {options}")).collect();
+        told.push(format!("push {image}"));
+        assert_eq!(commands(&place), told);
+    }
 }
 
 #[test]

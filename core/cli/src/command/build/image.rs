@@ -24,7 +24,8 @@ pub(super) struct Image {
     own: String,
     /// What `[stack.images]` follows.
     followed: String,
-    platform: &'static str,
+    /// The processor of the cluster's machines: `amd64`.
+    pub(super) platform: &'static str,
     folder: PathBuf,
     build: ImageBuild,
 }
