@@ -37,7 +37,7 @@ pub(crate) fn ensure_for_boxes() -> Result<(), Failure> {
     ensure_all(honey_boxes::machine::PROGRAMS)
 }
 
-/// What real stores need.
+/// What real stores need, and the real builder of images.
 pub(crate) fn ensure_for_parts() -> Result<(), Failure> {
     ensure_all(honey_parts::PACKAGES)
 }

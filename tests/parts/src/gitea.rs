@@ -111,12 +111,26 @@ impl Gitea {
     fn send(&self, method: &str, path: &str, media_type: &str, body: &[u8]) -> Result<(), Failure> {
         let mut file = NamedTempFile::new()?;
         file.write_all(body)?;
+        let mut curl = self.request(method, path);
+        curl.args(["--header", &format!("Content-Type: {media_type}")]);
+        curl.args(["--data-binary", &format!("@{}", file.path().display())]);
+        answer(&mut curl).map(drop)
+    }
+
+    /// A text that the registry has below its account: `web/manifests/latest`.
+    ///
+    /// # Errors
+    /// Where it has none.
+    pub fn read(&self, path: &str) -> Result<String, Failure> {
+        answer(&mut self.request("GET", path))
+    }
+
+    fn request(&self, method: &str, path: &str) -> Command {
         let mut curl = Command::new("curl");
         curl.args(["--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--request", method]);
         curl.args(["--user", &format!("{USER}:{}", self.token)]);
-        curl.args(["--header", &format!("Content-Type: {media_type}")]);
-        curl.args(["--data-binary", &format!("@{}", file.path().display())]);
-        answer(curl.arg(format!("http://{}/v2/{USER}/{path}", self.address))).map(drop)
+        curl.arg(format!("http://{}/v2/{USER}/{path}", self.address));
+        curl
     }
 
     /// The only account and its password.

@@ -13,8 +13,13 @@ use sha2::{Digest as _, Sha256};
 use crate::{Failure, go};
 
 /// Programs that Debian has, and their packages.
-pub const PACKAGES: &[(&str, &str)] =
-    &[("psql", "postgresql"), ("pgbouncer", "pgbouncer"), ("redis-server", "redis-server"), ("curl", "curl")];
+pub const PACKAGES: &[(&str, &str)] = &[
+    ("psql", "postgresql"),
+    ("pgbouncer", "pgbouncer"),
+    ("redis-server", "redis-server"),
+    ("curl", "curl"),
+    ("buildah", "buildah"),
+];
 
 /// A program that Debian has not.
 pub(crate) struct Program {
