@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use honey_model::text::visible;
+use honey_model::text::{listed, visible};
 use honey_ports::{
     CallContext,
     cluster::{ObjectName, Readiness},
@@ -15,6 +15,8 @@ use crate::{access::Call, cluster::KubeCluster, discovery::segment, ready, rollo
 const LOG_LINES: usize = 12;
 /// Characters of each.
 const LINE_LENGTH: usize = 200;
+/// Nodes that are named.
+const NAMED: usize = 3;
 
 /// Something that keeps a workload's pods from running.
 pub(crate) struct Trouble {
@@ -121,6 +123,9 @@ pub(crate) async fn explain(cluster: &KubeCluster, context: &CallContext, name: 
             "; pod {pod} of the version before runs and is not ready: it is replaced once it is, or once you delete it"
         ));
     }
+    if let Some(nodes) = full_nodes(cluster, context, &pods).await {
+        text.push_str(&format!("; the disk of {nodes} is full (DiskPressure)"));
+    }
     if let Some(event) = newest_warning(cluster, context, name, &pods).await {
         text.push_str(&format!("; last event: {event}"));
     }
@@ -131,6 +136,20 @@ pub(crate) async fn explain(cluster: &KubeCluster, context: &CallContext, name: 
         text.push_str(&format!("; end of the log of {pod_name}:\n{log}"));
     }
     text
+}
+
+/// The nodes that take no pods for want of space, where one of these waits for a node. Newer schedulers say only that nodes
+/// have taints, and not which.
+async fn full_nodes(cluster: &KubeCluster, context: &CallContext, pods: &[Value]) -> Option<String> {
+    pods.iter().find_map(ready::unplaced)?;
+    let nodes = workload::list(&cluster.access, context, "/api/v1/nodes", "").await.ok()?;
+    let is_full = |node: &&Value| {
+        let mut taints = node["spec"]["taints"].as_array().into_iter().flatten();
+        taints.any(|taint| taint["key"] == "node.kubernetes.io/disk-pressure")
+    };
+    let name = |node: &Value| visible(node["metadata"]["name"].as_str().unwrap_or_default(), 80);
+    let names: Vec<String> = nodes.iter().filter(is_full).map(name).collect();
+    (!names.is_empty()).then(|| listed(&names, NAMED))
 }
 
 /// When an event was last seen; texts of one form, so that they can be compared.

@@ -162,6 +162,23 @@ async fn a_rollout_that_took_too_long_before_anybody_waited_may_go_on() {
     comes_up_by_now("api", ContainerFault::ImageMissing, 60).await;
 }
 
+/// The scheduler does not tell which taint keeps a pod away.
+#[tokio::test]
+async fn a_pod_that_no_node_takes_is_explained_by_their_full_disks() {
+    let lab = rehearse().await;
+    let full =
+        json!({"spec": {"taints": [{"key": "node.kubernetes.io/disk-pressure", "effect": "NoSchedule"}]}});
+    lab.lab.request("PATCH", "/api/v1/nodes/node-2", &full).unwrap();
+    let mut api = deployment("api", 1);
+    api["spec"]["progressDeadlineSeconds"] = json!(60);
+    api["spec"]["template"]["spec"]["nodeSelector"] = json!({"kubernetes.io/hostname": "node-2"});
+    lab.apply(&account("api")).await.unwrap();
+    lab.apply(&api).await.unwrap();
+    let fault = lab.wait(&deployment_name("api")).await.unwrap_err();
+    assert_eq!(fault.code, "HNY0651", "{}", fault.message);
+    assert!(fault.message.contains("the disk of node-2 is full"), "{}", fault.message);
+}
+
 /// Nor does it replace one that waits for a node.
 #[tokio::test]
 async fn a_stateful_set_gets_past_a_pod_that_no_node_takes() {
