@@ -17,8 +17,9 @@ const PULLS: &str = "honey-cluster-tests/gitea";
 /// Features of the tests that only [`Profile::Drill`] plays.
 pub(crate) const DRILL: [&str; 2] = ["honey-cluster-tests/drill", "honey-contract/drill"];
 /// Their programs.
-pub(crate) const DRILL_TESTS: [&str; 8] = [
+pub(crate) const DRILL_TESTS: [&str; 9] = [
     "alerts",
+    "bad_days",
     "bare_machines",
     "fault_matrix",
     "flannel",
@@ -29,8 +30,8 @@ pub(crate) const DRILL_TESTS: [&str; 8] = [
 ];
 const NOT_DRILLED: &str = "left to `cargo xtask test --profile drill`, for the minutes that they take: every fault at every request \
                            of the plugins, network policies, alerts, queries of logs, flannel, the whole stack with what k3s \
-                           brings along, a lease in real pods, stacks of others on two real clusters, and three steps of \
-                           `commands`";
+                           brings along, a lease in real pods, stacks of others on two real clusters, a wrong secret, a \
+                           full disk and two migrations in real pods, and three steps of `commands`";
 
 /// Brings a program, or says why this machine does not get it.
 type Bring = fn() -> Result<Cost, honey_parts::Failure>;
