@@ -18,6 +18,7 @@ pub mod revision;
 mod session;
 pub mod stack;
 mod while_off;
+mod wrapped;
 
 pub use error::{FlowError, MovedThing};
 pub use image::{pull::pull_images, resolve::pinned};

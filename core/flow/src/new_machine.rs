@@ -8,14 +8,15 @@ use std::{
 
 use async_trait::async_trait;
 use honey_config::schema::Ssh;
-use honey_model::{Address, Fault, Found, KindSchema, MACHINE};
-use honey_ports::{
-    Applied, ApplyAction, ApplyRequest, CallContext, Checked, Driver, Target, host::HostTarget,
-};
+use honey_model::{Address, Fault, Found, MACHINE};
+use honey_ports::{Applied, ApplyAction, ApplyRequest, CallContext, Driver, host::HostTarget};
 use honey_reach::connect::{Machine, SshSettings};
 use serde_json::Value;
 
-use crate::Session;
+use crate::{
+    Session,
+    wrapped::{Wrapper, wrapped},
+};
 
 /// Machines that are there and that nobody is led to yet: their disk is made anew first. `known` are the outputs of what there is.
 pub(crate) fn without_address(known: &BTreeMap<Address, Value>) -> BTreeSet<Address> {
@@ -38,7 +39,7 @@ pub(crate) fn around(
     if !driver.schemas().iter().any(|schema| schema.kind == MACHINE) {
         return driver;
     }
-    Arc::new(NewMachines { session: session.clone(), driver, fresh: fresh.clone() })
+    wrapped(NewMachines { session: session.clone(), driver, fresh: fresh.clone() })
 }
 
 struct NewMachines {
@@ -48,25 +49,9 @@ struct NewMachines {
 }
 
 #[async_trait]
-impl Driver for NewMachines {
-    fn schemas(&self) -> &[KindSchema] {
-        self.driver.schemas()
-    }
-
-    fn begin_observation(&self) {
-        self.driver.begin_observation();
-    }
-
-    async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {
-        self.driver.check(kind, desired).await
-    }
-
-    async fn read(&self, context: &CallContext, target: Target<'_>) -> Result<Option<Found>, Fault> {
-        self.driver.read(context, target).await
-    }
-
-    async fn upgrade(&self, kind: &str, from: u32, attributes: &Value) -> Result<Value, Fault> {
-        self.driver.upgrade(kind, from, attributes).await
+impl Wrapper for NewMachines {
+    fn inner(&self) -> &dyn Driver {
+        self.driver.as_ref()
     }
 
     async fn apply(&self, context: &CallContext, request: ApplyRequest<'_>) -> Result<Applied, Fault> {

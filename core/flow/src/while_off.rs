@@ -12,14 +12,17 @@ use honey_lowering::spec::{AGENT, SERVER};
 use honey_model::{Address, Fault, FaultClass, KindSchema, Record, State, codes};
 use honey_plan::{Action, Operation, Plan, Reason, differences, reason::Meanwhile};
 use honey_ports::{
-    Applied, ApplyAction, ApplyRequest, CallContext, Checked, Driver, Event, Target,
+    Applied, ApplyAction, ApplyRequest, CallContext, Driver, Event, Target,
     call::{Cancel, Checkpoint},
     capability::PowerState,
 };
 use honey_reach::wait::Waiting;
 use serde_json::{Value, json};
 
-use crate::{FlowError, Session, phase};
+use crate::{
+    FlowError, Session, phase,
+    wrapped::{Wrapper, wrapped},
+};
 
 /// How long a vendor may be busy with a machine.
 const SETTLED_LIMIT: Duration = Duration::from_mins(10);
@@ -91,7 +94,7 @@ pub(crate) fn around(
     if !fields.any(|field| field.while_off) {
         return driver;
     }
-    Arc::new(WhileOff { session: session.clone(), name: name.to_owned(), driver, servers: servers.clone() })
+    wrapped(WhileOff { session: session.clone(), name: name.to_owned(), driver, servers: servers.clone() })
 }
 
 struct WhileOff {
@@ -102,29 +105,9 @@ struct WhileOff {
 }
 
 #[async_trait]
-impl Driver for WhileOff {
-    fn schemas(&self) -> &[KindSchema] {
-        self.driver.schemas()
-    }
-
-    fn begin_observation(&self) {
-        self.driver.begin_observation();
-    }
-
-    async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {
-        self.driver.check(kind, desired).await
-    }
-
-    async fn read(
-        &self,
-        context: &CallContext,
-        target: Target<'_>,
-    ) -> Result<Option<honey_model::Found>, Fault> {
-        self.driver.read(context, target).await
-    }
-
-    async fn upgrade(&self, kind: &str, from: u32, attributes: &Value) -> Result<Value, Fault> {
-        self.driver.upgrade(kind, from, attributes).await
+impl Wrapper for WhileOff {
+    fn inner(&self) -> &dyn Driver {
+        self.driver.as_ref()
     }
 
     async fn apply(&self, context: &CallContext, request: ApplyRequest<'_>) -> Result<Applied, Fault> {

@@ -5,12 +5,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use honey_lowering::spec::DRIVER;
-use honey_model::{Address, Fault, FaultClass, Found, KindSchema, codes};
+use honey_model::{Address, Fault, FaultClass, codes};
 use honey_plan::{Operation, Plan};
-use honey_ports::{Applied, ApplyRequest, CallContext, Checked, Driver, Target};
+use honey_ports::{Applied, ApplyRequest, CallContext, Driver};
 use honey_reach::wait::pause;
 use honey_rules::{lease::asked_name, singleton::is_running};
-use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::{
@@ -19,6 +18,7 @@ use crate::{
         hearing::{self, Hearing},
         servers::{Server, nodes},
     },
+    wrapped::{Wrapper, wrapped},
 };
 
 /// How long new records may take to be served.
@@ -62,7 +62,7 @@ pub(super) fn around(
     if name != DRIVER || fences.names.is_empty() {
         return driver;
     }
-    Arc::new(HeardFirst { session: session.clone(), driver, fences: fences.clone() })
+    wrapped(HeardFirst { session: session.clone(), driver, fences: fences.clone() })
 }
 
 struct HeardFirst {
@@ -72,25 +72,9 @@ struct HeardFirst {
 }
 
 #[async_trait]
-impl Driver for HeardFirst {
-    fn schemas(&self) -> &[KindSchema] {
-        self.driver.schemas()
-    }
-
-    fn begin_observation(&self) {
-        self.driver.begin_observation();
-    }
-
-    async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {
-        self.driver.check(kind, desired).await
-    }
-
-    async fn read(&self, context: &CallContext, target: Target<'_>) -> Result<Option<Found>, Fault> {
-        self.driver.read(context, target).await
-    }
-
-    async fn upgrade(&self, kind: &str, from: u32, attributes: &Value) -> Result<Value, Fault> {
-        self.driver.upgrade(kind, from, attributes).await
+impl Wrapper for HeardFirst {
+    fn inner(&self) -> &dyn Driver {
+        self.driver.as_ref()
     }
 
     async fn apply(&self, context: &CallContext, request: ApplyRequest<'_>) -> Result<Applied, Fault> {
