@@ -104,6 +104,11 @@ impl Record {
             adopted: false,
         }
     }
+
+    /// What the node of a server or an agent was called last in its cluster.
+    pub fn node_name(&self) -> Option<&str> {
+        self.outputs["node_name"].as_str().filter(|name| !name.is_empty())
+    }
 }
 
 /// Something that a run began to make and was given up before it was done: an order that is under way, say.
@@ -186,6 +191,11 @@ impl State {
             tags: BTreeMap::new(),
             begun: BTreeMap::new(),
         }
+    }
+
+    /// What the node of the server or agent at this address was called last: somebody may have deleted it since.
+    pub fn node_name(&self, k3s: &Address) -> Option<&str> {
+        self.resources.get(k3s)?.node_name()
     }
 
     /// Whether anything of an instance is recorded.

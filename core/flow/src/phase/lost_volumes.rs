@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use honey_lowering::{kubeconfig_address, spec::is_k3s};
-use honey_model::{Desired, Found, MACHINE, Observation, Observed, State, text::listed};
+use honey_model::{Desired, Found, MACHINE, Observation, Observed, Record, State, text::listed};
 use honey_plan::{Action, Operation, Reason};
 use honey_rules::volume;
 use serde_json::{Value, json};
@@ -63,7 +63,7 @@ pub(crate) async fn explain(
     let mut lost = Vec::new();
     for operation in operations {
         let carried = carried(state, &operation.address).filter(|_| is_made_anew(operation));
-        if let Some(node) = carried.and_then(|record| record.outputs["node_name"].as_str()) {
+        if let Some(node) = carried.and_then(Record::node_name) {
             lost.push((operation, node));
         }
     }

@@ -68,7 +68,7 @@ impl Server {
     }
 
     /// Where its k3s stands in plans and state.
-    pub(crate) fn k3s_address(&self, instance: &str) -> Address {
+    pub fn k3s_address(&self, instance: &str) -> Address {
         Address::of(&[instance, kind_of(self.role), &self.name])
     }
 

@@ -38,8 +38,7 @@ pub(crate) async fn has_ended(session: &Session, instance: &str, pod: &Value) ->
     let node = pod["spec"]["nodeName"].as_str().unwrap_or_default();
     let (state, machines) = (session.ports.store.load().await?, machines(session, instance).await?);
     let home = machines.iter().find(|server| {
-        let record = state.as_ref().and_then(|state| state.resources.get(&server.k3s_address(instance)));
-        record.is_some_and(|record| record.outputs["node_name"] == node)
+        state.as_ref().and_then(|state| state.node_name(&server.k3s_address(instance))) == Some(node)
     });
     let mut help = format!("once you are sure that its container is gone: {}", removal_by_hand(pod));
     if let (Some(server), Some(query)) = (home, labelled(pod, &pod["metadata"]["labels"])) {

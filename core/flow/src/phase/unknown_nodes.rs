@@ -26,7 +26,8 @@ fn is_known(state: &State, instance: &str, node: &NodeStatus) -> bool {
     let mut records = state.resources.iter().filter(|(address, _)| address.scope() == instance);
     records.any(|(_, record)| {
         let is_at = |field: &str| node.addresses.iter().any(|address| record.outputs[field] == *address);
-        record.outputs["node_name"] == node.name || ["ipv4", "ipv6", "private_ipv4"].into_iter().any(is_at)
+        record.node_name() == Some(node.name.as_str())
+            || ["ipv4", "ipv6", "private_ipv4"].into_iter().any(is_at)
     })
 }
 

@@ -45,9 +45,10 @@ pub(super) async fn leave(
     let nodes = cluster.list(context, "v1", "Node", None, "").await?;
     let Some(node) = prior.machine.known().and_then(|machine| node_of(&nodes, machine)) else {
         // Somebody may have deleted it under a singleton, whose pod would stay for ever.
-        let is_deleted = |name: &String| nodes.iter().all(|node| node["metadata"]["name"] != *name);
-        return match recorded_name(connections, context).await?.filter(is_deleted) {
-            Some(name) => nothing_single_runs(api, &name).await,
+        let is_deleted = |name: &&str| nodes.iter().all(|node| node["metadata"]["name"] != *name);
+        let state = connections.store.load().await?;
+        return match state.as_ref().and_then(|state| state.node_name(&context.address)).filter(is_deleted) {
+            Some(name) => nothing_single_runs(api, name).await,
             None => Ok(()),
         };
     };
@@ -61,13 +62,6 @@ pub(super) async fn leave(
     }
     // k3s takes the etcd member out before it lets the node go.
     remove_node(api, name).await
-}
-
-/// What the node of this place was called last.
-async fn recorded_name(connections: &Connections, context: &CallContext) -> Result<Option<String>, Fault> {
-    let state = connections.store.load().await?;
-    let record = state.as_ref().and_then(|state| state.resources.get(&context.address));
-    Ok(record.and_then(|record| record.outputs["node_name"].as_str()).map(str::to_owned))
 }
 
 /// Before a machine joins that is not in yet: takes out the node that its place had before, whose machine is gone or dead, or got
@@ -89,8 +83,10 @@ pub(super) async fn clear_place(
         return Ok(());
     }
     let configured = Machine { ipv4: Some(own.k3s.node_ip.clone()), ..Machine::default() };
-    let Some(name) = recorded_name(connections, context).await? else { return Ok(()) };
-    let name = name.as_str();
+    let state = connections.store.load().await?;
+    let Some(name) = state.as_ref().and_then(|state| state.node_name(&context.address)) else {
+        return Ok(());
+    };
     // Where nobody can look, k3s says what is in its way.
     let Ok(Some((cluster, _tunnel))) = access::through(connections, context, through).await else {
         return Ok(());

@@ -236,9 +236,8 @@ pub(super) async fn refuse_renamed(
         return Ok(());
     }
     let state = connections.store.load().await?;
-    let record = state.as_ref().and_then(|state| state.resources.get(&context.address));
-    let known = record.and_then(|record| record.outputs["node_name"].as_str());
-    let Some(known) = known.filter(|known| !known.is_empty() && *known != name) else { return Ok(()) };
+    let known = state.as_ref().and_then(|state| state.node_name(&context.address));
+    let Some(known) = known.filter(|known| *known != name) else { return Ok(()) };
     let Ok(cluster) = connections.cluster(context, kubeconfig).await else { return Ok(()) };
     let before = cluster.get(context, &node_object(known)).await.ok().flatten();
     let is_there = before.is_some_and(|node| is_node_of(&node, machine));

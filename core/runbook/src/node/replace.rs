@@ -250,8 +250,8 @@ async fn perform(
             if let Some(name) = name {
                 // k3s takes the etcd member out before it lets the node go.
                 remove_node(nodes.api(), &name).await?;
-            } else if let Some(name) = recorded_name(session, &instance, &server.name).await? {
-                forget_left_by(nodes.api(), &name).await?;
+            } else if let Some(name) = session.state().await?.node_name(&server.k3s_address(&instance)) {
+                forget_left_by(nodes.api(), name).await?;
             }
             Ok(json!(is_another_named))
         })
@@ -268,15 +268,6 @@ async fn perform(
         .await?;
     work.start_singletons().await?;
     Ok((fenced.as_str().unwrap_or_default().to_owned(), is_another_named))
-}
-
-/// What the node of a server was called, before somebody deleted it.
-async fn recorded_name(session: &Session, instance: &str, node: &str) -> Result<Option<String>, Fault> {
-    let state = session.state().await?;
-    let own = state.resources.iter().find(|(address, record)| {
-        is_k3s(&record.kind) && address.scope() == instance && address.name() == node
-    });
-    Ok(own.and_then(|(_, record)| record.outputs["node_name"].as_str()).map(str::to_owned))
 }
 
 /// Forgets what is recorded of a machine that is out and stays its owner's.

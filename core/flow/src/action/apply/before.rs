@@ -106,7 +106,7 @@ async fn none_stranded(
             continue;
         };
         if is_k3s(&one.kind) {
-            coming.extend(record.outputs["node_name"].as_str());
+            coming.extend(record.node_name());
         } else if is_running(&one.kind, desired) {
             // A change ends no run of a schedule.
             changed.extend(
