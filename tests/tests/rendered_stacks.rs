@@ -170,7 +170,7 @@ fn a_kustomization_is_what_kustomize_makes_of_it() {
     typed(&scene, &["apply", "--yes"]).done();
     typed(&scene, &["plan", "--detailed-exitcode"]).done();
     fs::write(scene.folder().join("k8s/base/web.yaml"), "kind: [").unwrap();
-    let refused = typed(&scene, &["plan"]).ends(1);
+    let refused = typed(&scene, &["plan"]).ends(2);
     assert!(
         refused.stderr.contains("HNY0636") && refused.stderr.contains("kustomize build"),
         "{}",
@@ -230,7 +230,7 @@ fn a_kustomization_may_name_charts_which_are_installed_as_by_themselves() {
     };
     set(&scene, &json!({"source": "k8s", "namespace": "shop"}));
     kustomization("colour: blue");
-    let refused = typed(&scene, &["plan"]).ends(1).seen();
+    let refused = typed(&scene, &["plan"]).ends(2).seen();
     assert!(refused.contains("HNY0637") && refused.contains("`password`"), "{refused}");
     kustomization("password: fixed");
     let objects = planned(&scene);
@@ -250,7 +250,7 @@ fn a_chart_is_installed_with_its_values_and_hooks_and_draws_nothing_by_lot() {
     typed(&scene, &["stack", "inspect", "chart"]).done();
     let stack = json!({"source": "chart", "namespace": "shop", "parameters": {"colour": "blue"}});
     set(&scene, &stack);
-    let refused = typed(&scene, &["plan"]).ends(1);
+    let refused = typed(&scene, &["plan"]).ends(2);
     assert!(
         refused.stderr.contains("HNY0637") && refused.stderr.contains("`password`"),
         "{}",

@@ -1,6 +1,6 @@
 //! What can go wrong in an action, as the edge renders it.
 
-use honey_model::{Address, Check, Code, Diagnostic, Fault, FaultClass, codes};
+use honey_model::{Address, Check, Code, Diagnostic, Fault, FaultClass, Severity, codes};
 use honey_plan::Operation;
 
 /// An action that did not do what it was asked for.
@@ -61,13 +61,48 @@ impl FlowError {
     /// 5 not verified.
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Diagnostics(findings) if findings.iter().all(|finding| is_usage(&finding.code)) => 2,
+            Self::Diagnostics(findings) if are_usage(findings) => 2,
             Self::Fault(fault) if fault.class == FaultClass::Canceled => 4,
             Self::Diagnostics(_) | Self::Fault(_) | Self::Moved(_) => 1,
             Self::Stopped(_) | Self::Interrupted | Self::Suspended(_) => 4,
             Self::Unverified(_) | Self::Unhealthy(_) => 5,
         }
     }
+}
+
+/// Whether all that refuses is about what the operator wrote. Warnings and notes that come with it refuse nothing.
+fn are_usage(findings: &[Diagnostic]) -> bool {
+    let is_input = |finding: &Diagnostic| is_usage(&finding.code) || is_of_manifests(&finding.code);
+    let mut errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
+    findings.iter().any(is_input) && errors.all(is_input)
+}
+
+/// Codes of a stack's own files. These are configuration too: `honey validate` finds the same without a network.
+fn is_of_manifests(code: &Code) -> bool {
+    matches!(
+        *code,
+        codes::CATALOGUE_UNREADABLE
+            | codes::CATALOGUE_BAD_PARAMETER
+            | codes::CATALOGUE_BAD_TEMPLATE
+            | codes::MANIFEST_BAD_YAML
+            | codes::MANIFEST_DUPLICATE
+            | codes::MANIFEST_NOT_AN_OBJECT
+            | codes::STACK_NOT_RENDERED
+            | codes::CHART_NOT_STABLE
+            | codes::TEMPLATE_COMMENT_IN_LINE
+            | codes::MANIFEST_GENERATED_NAME
+            | codes::MANIFEST_BAD_LIST
+            | codes::MANIFEST_NOT_TEXT
+            | codes::UNKNOWN_ANNOTATION
+            | codes::USED_AND_NOT_MADE
+            | codes::MANIFEST_MISFIT
+            | codes::MANIFEST_UNKNOWN_FIELD
+            | codes::MANIFEST_REFUSED
+            | codes::OBJECT_WITHOUT_NAME
+            | codes::NOT_AN_IMAGE
+            | codes::NOT_A_SINGLETON_KIND
+            | codes::STACK_SETTING_DOES_NOT_FIT
+    )
 }
 
 /// Codes of the configuration and of the command line, and those of the planner
@@ -100,4 +135,22 @@ fn summary(findings: &[Diagnostic]) -> String {
 
 fn moved(things: &[MovedThing]) -> String {
     things.iter().map(|thing| format!("{} {}", thing.address, thing.text)).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::{Code, Diagnostic, codes};
+
+    use super::FlowError;
+
+    #[test]
+    fn a_wrong_manifest_is_wrong_configuration_whatever_is_warned_of_beside_it() {
+        let error = |code: Code| Diagnostic::error(code, "wrong");
+        let ends = |findings: Vec<Diagnostic>| FlowError::Diagnostics(findings).exit_code();
+        let warning = Diagnostic::warning(codes::IMAGE_MAY_BE_GONE, "doubtful");
+        assert_eq!(ends(vec![error(codes::UNKNOWN_ANNOTATION)]), 2);
+        assert_eq!(ends(vec![warning.clone(), error(codes::MANIFEST_BAD_YAML)]), 2);
+        assert_eq!(ends(vec![error(codes::UNKNOWN_ANNOTATION), error(codes::IMAGE_NOT_FOUND)]), 1);
+        assert_eq!(ends(vec![warning]), 1);
+    }
 }

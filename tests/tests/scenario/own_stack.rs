@@ -189,7 +189,7 @@ fn a_standby_starts_no_worker_that_lost_its_mark() {
             "name: mailer, annotations: { honey.dev/singleton: \"yes\" } }\nspec",
         ),
     );
-    let refused = scene.honey(&["plan"]).ends(1);
+    let refused = scene.honey(&["plan"]).ends(2);
     assert!(
         refused.stderr.contains("HNY0644") && refused.stderr.contains("mailer.yaml"),
         "{}",
@@ -199,7 +199,7 @@ fn a_standby_starts_no_worker_that_lost_its_mark() {
     // A Secret that pods are started with is not deleted for a typing error.
     scene.write("k8s/mailer.yaml", WORKER);
     scene.edit("[stack.secrets.shop.data]", "[stack.secrets.shpo.data]");
-    let refused = scene.honey(&["plan"]).ends(1);
+    let refused = scene.honey(&["plan"]).ends(2);
     assert!(
         refused.stderr.contains("HNY0645") && refused.stderr.contains("Secret/shop"),
         "{}",
@@ -322,7 +322,7 @@ fn a_route_of_an_earlier_traefik_is_refused_before_and_after_there_is_a_cluster(
     let strip = "apiVersion: traefik.containo.us/v1alpha1\nkind: Middleware\nmetadata: { name: strip }\n\
                  spec: { stripPrefix: { prefixes: [/api] } }\n";
     let scene = project(json!({ "source": "k8s", "namespace": "shop" }), &[("k8s/strip.yaml", strip)]);
-    let refused = || scene.honey(&["plan"]).ends(1).seen();
+    let refused = || scene.honey(&["plan"]).ends(2).seen();
     assert!(refused().contains("HNY0649") && refused().contains("traefik.io/v1alpha1"), "{}", refused());
     scene.write("k8s/strip.yaml", strip.replace("traefik.containo.us", "traefik.io"));
     scene.honey(&["apply", "--yes"]).done();
