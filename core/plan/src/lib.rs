@@ -18,6 +18,7 @@ pub mod plan;
 mod planner;
 pub mod ready;
 pub mod reason;
+mod reorder;
 mod safety;
 mod selection;
 mod sequence;

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Active, Address, Choice, Diagnostic, Digest, KindSchema, revision::RevisionSummary};
+use honey_model::{
+    Active, Address, Choice, Diagnostic, Digest, KindSchema, State, revision::RevisionSummary,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -187,6 +189,10 @@ pub struct Plan {
     pub operations: Vec<Operation>,
     /// Wanted and as wanted.
     pub unchanged: Vec<Address>,
+    /// Those of them that depend on other things than is recorded, with all that they depend on now. It changes nothing but
+    /// their records ([`Self::record_order`]).
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reordered: BTreeMap<Address, Vec<Address>>,
     /// Fingerprint of every object the plan was computed from; `absent` and
     /// `deferred` are fingerprints too.
     pub world: BTreeMap<Address, String>,
@@ -264,6 +270,20 @@ impl Plan {
     /// Whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.operations.is_empty()
+    }
+
+    /// Records what the resources that stay as they are depend on now. Gives back whether that is new.
+    pub fn record_order(&self, state: &mut State) -> bool {
+        let mut is_new = false;
+        for (address, now) in &self.reordered {
+            if let Some(record) =
+                state.resources.get_mut(address).filter(|record| record.dependencies != *now)
+            {
+                record.dependencies.clone_from(now);
+                is_new = true;
+            }
+        }
+        is_new
     }
 
     /// Whether it brings back the revision of another instance: a standby follows the active one.

@@ -14,6 +14,7 @@ use crate::{
     edges::{Edges, id},
     exclusive, graph, hooks, outside,
     plan::PLAN_VERSION,
+    reorder::reordered,
     safety,
     sequence::{Sequence, sequence},
     table::{Node, Table},
@@ -334,6 +335,7 @@ fn assemble(
         .filter(|(_, decision)| matches!(decision, Decision::Keep))
         .map(|(node, _)| node.address.clone())
         .collect();
+    let reordered = reordered(input, table, &decisions);
     let mut operations = Vec::with_capacity(sequence.order.len());
     for number in &sequence.order {
         let decision = std::mem::replace(&mut decisions[*number as usize], Decision::Ignore);
@@ -369,6 +371,7 @@ fn assemble(
         active: input.state.active.clone(),
         operations,
         unchanged,
+        reordered,
         world,
         diagnostics: found,
         ahead_of_active: false,

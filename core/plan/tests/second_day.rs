@@ -291,3 +291,21 @@ fn a_hook_runs_when_what_it_belongs_to_comes_or_changes() {
         assert!(plan(&wanted(n), &world, &state).unwrap().is_empty(), "nothing is left to do");
     }
 }
+
+#[test]
+fn a_delete_goes_by_the_order_that_was_wanted_last() {
+    let both = |first: &str, second: &str| {
+        let later = Resource { after: vec![address(first)], ..resource(second, json!({})) };
+        desired([resource(first, json!({})), later])
+    };
+    let (mut world, mut state) = (World::default(), State::empty("l"));
+    world.apply(&plan(&both("w/a", "w/b"), &world, &state).unwrap(), &mut state);
+    let turned = plan(&both("w/b", "w/a"), &world, &state).unwrap();
+    assert!(turned.is_empty(), "it is no change");
+    assert!(turned.record_order(&mut state));
+    assert!(plan(&both("w/b", "w/a"), &world, &state).unwrap().reordered.is_empty());
+    let nothing = Desired { scopes: both("w/b", "w/a").scopes, ..Desired::default() };
+    let deletes = plan(&nothing, &world, &state).unwrap().operations;
+    let order: Vec<_> = deletes.iter().map(|one| (one.address.as_str(), one.wave)).collect();
+    assert_eq!(order, [("w/a", 0), ("w/b", 1)]);
+}

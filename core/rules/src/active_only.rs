@@ -430,6 +430,7 @@ mod tests {
             unchanged: Vec::new(),
             world: std::collections::BTreeMap::new(),
             diagnostics: Vec::new(),
+            reordered: std::collections::BTreeMap::new(),
             ahead_of_active: false,
             as_standby: false,
             wanted: None,

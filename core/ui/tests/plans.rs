@@ -62,6 +62,7 @@ fn plan(purpose: Purpose, operations: Vec<Operation>) -> Plan {
         unchanged: vec![Address::new("shared/bucket/uploads").unwrap()],
         world: BTreeMap::new(),
         diagnostics: Vec::new(),
+        reordered: std::collections::BTreeMap::new(),
         ahead_of_active: false,
         as_standby: false,
         wanted: None,

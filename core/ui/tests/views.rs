@@ -73,6 +73,7 @@ fn plan(operations: Vec<Operation>) -> Plan {
         operations,
         unchanged: vec![address("shared/database/main"), address("shared/bucket/uploads")],
         world: BTreeMap::new(),
+        reordered: std::collections::BTreeMap::new(),
         ahead_of_active: false,
         as_standby: false,
         wanted: None,

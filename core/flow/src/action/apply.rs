@@ -146,7 +146,8 @@ pub async fn nothing_to_do(session: &Session, plan: &Plan, observed: &Observed) 
     if plan.purpose == Purpose::Apply {
         start_fence::raise_missing(session).await?;
         let mut state = session.state().await?;
-        if before::record_rest(&mut state, &plan.unchanged, observed) {
+        let is_reordered = plan.record_order(&mut state);
+        if before::record_rest(&mut state, &plan.unchanged, observed) || is_reordered {
             session.ports.store.save(&mut state).await?;
         }
     }

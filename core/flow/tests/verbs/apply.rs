@@ -309,3 +309,25 @@ async fn an_apply_raises_the_start_fence_that_a_failover_could_not() {
     apply::nothing_to_do(&session, &planned.plan, &planned.observed).await.unwrap();
     assert_eq!(names.record(name, "TXT"), [Wording::Text.value(Says::Fenced)]);
 }
+
+/// `files` name their disk by a reference from now on: the value is the same.
+#[tokio::test(start_paused = true)]
+async fn what_only_depends_on_something_else_is_recorded_so() {
+    let (world, config) = things();
+    apply(&world, &config).await.unwrap();
+    let (files, disk) = (Address::new(FILES).unwrap(), Address::new(DISK).unwrap());
+    for is_run in [false, true] {
+        let mut state = world.store.state();
+        state.resources.get_mut(&files).unwrap().dependencies.clear();
+        world.store.set_state(state);
+        let session = process(&world, &config);
+        let planned = plan(&session, "", &PlanOptions::default()).await.unwrap();
+        assert!(planned.plan.is_empty());
+        if is_run {
+            apply(&world, &config).await.unwrap();
+        } else {
+            apply::nothing_to_do(&session, &planned.plan, &planned.observed).await.unwrap();
+        }
+        assert!(world.store.state().resources[&files].dependencies.contains(&disk), "{is_run}");
+    }
+}

@@ -21,8 +21,8 @@ use crate::{
     revision,
 };
 
-/// Records who is active, which singletons rest, which sizes were chosen and which revision is back, where that is new. A crash
-/// cannot leave a singleton without its instance, nor machines of a size that nobody remembers.
+/// Records who is active, which singletons rest, what depends on what, which sizes were chosen and which revision is back, where
+/// that is new. A crash cannot leave a singleton without its instance, nor machines of a size that nobody remembers.
 pub(super) async fn record_choices(
     session: &Session,
     state: &mut State,
@@ -33,6 +33,7 @@ pub(super) async fn record_choices(
     let mut is_new = state.active != active;
     name_active(state, active);
     is_new |= record_rest(state, &plan.unchanged, observed);
+    is_new |= plan.record_order(state);
     for (role, choice) in [(K3sRole::Server, &plan.machine), (K3sRole::Agent, &plan.agent)] {
         let Some(Choice { chosen, .. }) = choice else { continue };
         let before = state.sizes.insert(key(&plan.instance, role), chosen.clone());
