@@ -140,6 +140,21 @@ pub enum Alarm {
         /// What it waits for; empty where nothing is wanted.
         why: String,
     },
+    /// A pod of a singleton stays on a node of which nobody knows what it runs: no other one starts beside it.
+    SingletonStranded {
+        /// `Deployment/worker`
+        singleton: String,
+        /// Its namespace.
+        namespace: String,
+        /// The instance.
+        instance: String,
+        /// The pod.
+        pod: String,
+        /// The node, as the cluster calls it.
+        node: String,
+        /// Whether the node was deleted: else it does not answer, and the pod was told to end.
+        deleted: bool,
+    },
     /// A workload will not become ready by waiting.
     WorkloadFailed {
         /// The instance.

@@ -252,6 +252,7 @@ mod tests {
             ready: 0,
             readiness: Readiness::Ready,
             paused: false,
+            left: Vec::new(),
         };
         let worker = WorkloadStatus {
             name: "Deployment/worker".to_owned(),

@@ -55,6 +55,9 @@ pub struct SingletonStatus {
     /// Its own manifest wants none of it, on the active instance: it is paused.
     #[serde(skip)]
     pub paused: bool,
+    /// Its pods that may still work, as the cluster has them.
+    #[serde(skip)]
+    pub left: Vec<Value>,
 }
 
 impl SingletonStatus {
@@ -142,25 +145,38 @@ async fn one(
     let active = |job: &Value| job.pointer("/status/active").and_then(Value::as_u64).unwrap_or(0);
     let mut readiness = Readiness::Ready;
     let mut ready = 0;
+    let mut left = Vec::new();
+    let is_of = |object: &Value, kind: &str, maker: &str| {
+        object["metadata"]["namespace"].as_str() == name.namespace.as_deref()
+            && owner(object, kind) == Some(maker)
+    };
+    let pods_of_job = |job: &str| -> Vec<Value> {
+        objects.values().filter(|pod| is_of(pod, "Job", job) && is_left(pod)).cloned().collect()
+    };
     let (wanted, pods) = match (name.kind.as_str(), live) {
         ("CronJob", None) => (0, 0),
         ("CronJob", Some(live)) => {
-            let own = |job: &&Value| {
-                job["metadata"]["namespace"].as_str() == name.namespace.as_deref()
-                    && owner(job, "CronJob") == Some(&name.name)
-            };
-            (u64::from(live["spec"]["suspend"] != true), objects.values().filter(own).map(active).sum())
+            let jobs = objects.iter().filter(|(_, job)| is_of(job, "CronJob", &name.name));
+            left.extend(jobs.clone().flat_map(|(job, _)| pods_of_job(&job.name)));
+            (u64::from(live["spec"]["suspend"] != true), jobs.map(|(_, job)| active(job)).sum())
         }
-        ("Pod", live) => (0, u64::from(live.is_some_and(is_left))),
-        ("Job", live) => (live.map_or(0, active), live.map_or(0, active)),
+        ("Pod", live) => {
+            left.extend(live.filter(|pod| is_left(pod)).cloned());
+            (0, count(left.iter()))
+        }
+        ("Job", live) => {
+            left = pods_of_job(&name.name);
+            (live.map_or(0, active), live.map_or(0, active))
+        }
         (_, live) => {
             // Pods can outlive the workload that made them.
-            let pods = cluster.pods_of(context, &name).await?;
-            ready = count(pods.iter().filter(|pod| is_ready(pod)));
+            left = cluster.pods_of(context, &name).await?;
+            ready = count(left.iter().filter(|pod| is_ready(pod)));
             if live.is_some() && ready == 0 {
                 readiness = cluster.readiness(context, &name).await?;
             }
-            (live.map_or(0, wanted), count(pods.iter().filter(|pod| is_left(pod))))
+            left.retain(is_left);
+            (live.map_or(0, wanted), count(left.iter()))
         }
     };
     if live.is_none() {
@@ -175,6 +191,7 @@ async fn one(
         ready,
         readiness,
         paused,
+        left,
     })
 }
 

@@ -2,14 +2,14 @@
 //! successor starts beside them. They are forgotten where their machine is seen to run nothing of them; else whatever would
 //! stop their workload is refused before it does.
 
-use std::{convert::Infallible, time::Duration};
+use std::{collections::BTreeSet, convert::Infallible, time::Duration};
 
 use futures::future::{Either, select};
 use honey_cluster_ops::pods::{removal_by_hand, shown};
 use honey_lowering::kubeconfig_address;
 use honey_model::{Fault, FaultClass, codes, text::visible};
 use honey_ports::{
-    CallContext,
+    CallContext, Event,
     cluster::{Cluster, NodeStatus, ObjectName},
 };
 use honey_rules::singleton::is_left;
@@ -19,7 +19,7 @@ use super::{
     containers::{ANSWER_LIMIT, labelled, machines},
     fence::is_off,
 };
-use crate::Session;
+use crate::{FlowError, Session};
 
 /// Most pods end sooner than this, and nobody is asked about them.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -30,7 +30,13 @@ pub(crate) fn is_stranded(pod: &Value, known: &[NodeStatus]) -> bool {
     is_left(pod) && pod["spec"]["nodeName"].as_str().is_some_and(is_deleted)
 }
 
-/// Makes sure that the container of such a pod is gone: the machine that was its node says so, or is off. Changes nothing.
+/// Whether a pod was told to end on one of these nodes that does not answer: it stays until that one does.
+pub(crate) fn is_lost(pod: &Value, known: &[NodeStatus]) -> bool {
+    let is_silent = |node: &NodeStatus| !node.ready && pod["spec"]["nodeName"] == node.name;
+    is_left(pod) && pod["metadata"].get("deletionTimestamp").is_some() && known.iter().any(is_silent)
+}
+
+/// Makes sure that the container of a stranded pod is gone: the machine that was its node says so, or is off. Changes nothing.
 ///
 /// # Errors
 /// HNY0826 where it runs, or nobody can tell; where the state does not answer.
@@ -94,7 +100,8 @@ pub(crate) async fn forget(
     Ok(())
 }
 
-/// Waits for the `end` of a workload's pods, and where that takes a while, forgets such pods of it meanwhile.
+/// Waits for the `end` of a workload's pods, and where that takes a while, forgets such pods of it meanwhile. The operator
+/// is told once why one of them stays.
 ///
 /// # Errors
 /// Those of `end`, which tells of a pod that stays.
@@ -117,9 +124,58 @@ async fn keep_forgetting(
     instance: &str,
     workload: &ObjectName,
 ) -> Infallible {
+    let mut told = BTreeSet::new();
     loop {
         tokio::time::sleep(PATIENCE).await;
-        // What nobody can tell now is asked again.
-        let _ = forget(session, cluster, instance, std::slice::from_ref(workload), &[]).await;
+        // What nobody can tell now is asked again. A request to stop ends the wait itself.
+        let forgotten = forget(session, cluster, instance, std::slice::from_ref(workload), &[]).await;
+        let Some(fault) = forgotten.err().filter(|fault| fault.class != FaultClass::Canceled) else {
+            continue;
+        };
+        let message = FlowError::Fault(fault).with_next_step();
+        if told.insert(message.clone()) {
+            session.progress.tell(Event::Notice { message });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        path::PathBuf,
+        sync::{Arc, Mutex},
+    };
+
+    use honey_fakes::Shop;
+    use honey_ports::{Event, Progress, call::Cancel};
+    use serde_json::json;
+
+    use super::{PATIENCE, forgetting};
+    use crate::Session;
+
+    #[tokio::test(start_paused = true)]
+    async fn who_waits_is_told_once_why_a_pod_stays() {
+        let (shop, worker) = (Shop::new(1), Shop::worker());
+        let north = shop.cluster("north");
+        let mut pod = north.all_pods(&worker).remove(0);
+        pod["spec"]["nodeName"] = json!("deleted");
+        north.put(&pod);
+        let notices = Arc::new(Mutex::new(Vec::new()));
+        let heard = notices.clone();
+        let progress = Progress::new(move |event| {
+            if let Event::Notice { message } = event {
+                heard.lock().unwrap().push(message);
+            }
+        });
+        let (config, ports) = (Arc::new(shop.config.clone()), shop.world.ports());
+        let session = Session::new(config, PathBuf::from("/"), "0.1.0", ports, progress, Cancel::default());
+        let end = async {
+            tokio::time::sleep(PATIENCE * 4).await;
+            Ok(())
+        };
+        forgetting(&session, &north, "north", &worker, end).await.unwrap();
+        let notices = notices.lock().unwrap().clone();
+        let [told] = notices.as_slice() else { panic!("{notices:?}") };
+        assert!(told.contains("which was deleted") && told.contains("honey.dev/ended=true"), "{told}");
     }
 }

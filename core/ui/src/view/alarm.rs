@@ -172,6 +172,12 @@ fn sentence(alarm: &Alarm, remedy: Remedy) -> String {
                 name(instance)
             )
         }
+        Alarm::SingletonStranded { singleton, namespace, instance, pod, node, deleted } => format!(
+            "{}: {} has {}",
+            name(instance),
+            singleton_name(singleton, namespace),
+            stranded(instance, namespace, pod, node, *deleted)
+        ),
         Alarm::WorkloadFailed { instance, workload, why } => {
             format!("{}: {} failed: {}", name(instance), visible(workload, 120), visible(why, 300))
         }
@@ -211,6 +217,23 @@ fn sentence(alarm: &Alarm, remedy: Remedy) -> String {
             visible(why, 300)
         ),
     }
+}
+
+/// Where the pod of a singleton stays, and how it comes to its end.
+fn stranded(instance: &str, namespace: &str, pod: &str, node: &str, deleted: bool) -> String {
+    let (instance, namespace, pod, node) = (name(instance), name(namespace), visible(pod, 253), name(node));
+    let (how, step) = match deleted {
+        true => ("was deleted", format!("`honey apply --provider {instance}` brings a node of honey's back")),
+        false => (
+            "does not answer",
+            format!("`honey node replace {node} --provider {instance}` makes sure of its end"),
+        ),
+    };
+    format!(
+        "the pod {pod} on node {node}, which {how}, and no other one starts beside it; {step}; or, once you are sure \
+         that its container is gone: `honey kubectl --provider {instance} annotate pod {pod} -n {namespace} \
+         honey.dev/ended=true`, then `honey kubectl --provider {instance} delete pod {pod} -n {namespace} --force`"
+    )
 }
 
 fn name(text: &str) -> String {

@@ -11,7 +11,10 @@ use honey_model::{Active, Alarm};
 use honey_ports::cluster::{NodeStatus, Readiness};
 
 use super::{Certificate, InstanceStatus, MachineLine, RecordLine, SingletonStatus, Status};
-use crate::epoch::{Answer, EpochRecord, has_arrived};
+use crate::{
+    epoch::{Answer, EpochRecord, has_arrived},
+    phase::stranded::{is_lost, is_stranded},
+};
 
 /// Everything that somebody has to look at.
 pub(super) fn of(status: &Status) -> Vec<Alarm> {
@@ -40,6 +43,7 @@ pub(super) fn of(status: &Status) -> Vec<Alarm> {
             _ => None,
         };
         cluster((name, instance), standby, building, &mut alarms);
+        stranded(name, instance, &mut alarms);
     }
     singletons(status, active, &mut alarms);
     for (name, instance) in &status.instances {
@@ -150,6 +154,37 @@ fn is_of(node: &NodeStatus, machine: &MachineLine) -> bool {
     own.any(|own| node.addresses.iter().any(|address| same(own, address)))
 }
 
+/// Pods of singletons that no kubelet is known to end.
+fn stranded(name: &str, found: &InstanceStatus, alarms: &mut Vec<Alarm>) {
+    if found.unreachable.is_some() {
+        return;
+    }
+    for singleton in &found.singletons {
+        for pod in &singleton.left {
+            let deleted = is_stranded(pod, &found.nodes);
+            if deleted || is_lost(pod, &found.nodes) {
+                alarms.push(Alarm::SingletonStranded {
+                    singleton: singleton.name.clone(),
+                    namespace: singleton.namespace.clone(),
+                    instance: name.to_owned(),
+                    pod: pod["metadata"]["name"].as_str().unwrap_or_default().to_owned(),
+                    node: pod["spec"]["nodeName"].as_str().unwrap_or_default().to_owned(),
+                    deleted,
+                });
+            }
+        }
+    }
+}
+
+/// Whether an alarm says already that this workload does not run on an instance, or why.
+fn is_told(alarms: &[Alarm], workload: &str, within: &str, on: &str) -> bool {
+    alarms.iter().any(|alarm| {
+        matches!(alarm, Alarm::SingletonDown { singleton, namespace, instance, .. }
+            | Alarm::SingletonStranded { singleton, namespace, instance, .. }
+            if singleton == workload && namespace == within && instance == on)
+    })
+}
+
 /// Where each singleton runs, by namespace and name.
 fn singletons(status: &Status, active: &Active, alarms: &mut Vec<Alarm>) {
     let mut all: BTreeMap<(&str, &str), BTreeMap<&str, &SingletonStatus>> = BTreeMap::new();
@@ -203,7 +238,10 @@ fn singletons(status: &Status, active: &Active, alarms: &mut Vec<Alarm>) {
                 alarms.push(Alarm::SingletonScaled { singleton, namespace, instance, copies });
             } else if status.unfinished.is_some() && found.wanted == 0 {
                 // Whatever stopped it starts it again, or says who does.
-            } else if leader.as_ref() == Some(&instance) && found.is_down() {
+            } else if leader.as_ref() == Some(&instance)
+                && found.is_down()
+                && !is_told(alarms, &singleton, &namespace, &instance)
+            {
                 let why = match &found.readiness {
                     Readiness::Progressing { message } | Readiness::Failed { message } => message.clone(),
                     Readiness::Ready => String::new(),
@@ -230,11 +268,7 @@ fn workloads(name: &str, found: &InstanceStatus, alarms: &mut Vec<Alarm>) {
     }
     for workload in &found.workloads {
         let Readiness::Failed { message } = &workload.readiness else { continue };
-        let known = alarms.iter().any(|alarm| {
-            matches!(alarm, Alarm::SingletonDown { singleton, namespace, instance, .. }
-                if *singleton == workload.name && *namespace == workload.namespace && instance == name)
-        });
-        if !known {
+        if !is_told(alarms, &workload.name, &workload.namespace, name) {
             alarms.push(Alarm::WorkloadFailed {
                 instance: name.to_owned(),
                 workload: workload.name.clone(),

@@ -282,13 +282,30 @@ async fn nodes_are_cordoned_not_ready_or_missing() {
     north.node_is_ready("node-1", false);
     assert_eq!(wrong(&world, &one).await, ["node-not-ready north node-1"]);
     north.delete(&context(), &named("Node", "node-1")).await.unwrap();
-    assert_eq!(wrong(&world, &one).await, ["nodes-missing north"]);
+    assert_eq!(
+        wrong(&world, &one).await,
+        ["nodes-missing north", "singleton-stranded north node-1 Deployment/worker"]
+    );
     assert_eq!(observe::recorded(&one, "north", 3).expected, 3, "what is configured counts too");
     let mut machines_only = state(active("north"), &["north"]);
     machines_only.resources.retain(|_, record| record.kind == "machine");
     let seen = InstanceStatus { ..observe::recorded(&machines_only, "north", 1) };
     let seen = Status { instances: BTreeMap::from([("north".to_owned(), seen)]), ..Status::default() };
     assert_eq!(summaries(&alarms::of(&seen)), ["half-built north"]);
+}
+
+#[tokio::test]
+async fn a_pod_that_no_kubelet_ends_is_named_as_the_cause() {
+    let (one, worker) = (state(active("north"), &["north"]), named("Deployment", "worker"));
+    let stranded = "singleton-stranded north node-1 Deployment/worker";
+    let world = World::default();
+    let north = cluster(&world, "north", 1);
+    north.node_is_ready("node-1", false);
+    assert!(!wrong(&world, &one).await.iter().any(|alarm| alarm == stranded), "nobody told it to end");
+    north.scale_by_hand(&worker, 0);
+    assert_eq!(wrong(&world, &one).await, ["node-not-ready north node-1", stranded]);
+    north.delete(&context(), &named("Node", "node-1")).await.unwrap();
+    assert_eq!(wrong(&world, &one).await, ["nodes-missing north", stranded]);
 }
 
 /// A server at home, say, or what a machine left behind that was renamed.
