@@ -27,7 +27,7 @@ mod rendering;
 mod secrets;
 pub(crate) mod sessions;
 mod sources;
-mod start_fence;
+pub(crate) mod start_fence;
 pub(crate) mod undefined;
 pub(crate) mod unguarded;
 pub(crate) mod unmade;

@@ -3,7 +3,7 @@
 use honey_model::{kubernetes::HELM_HOOK, text::visible};
 use serde_json::Value;
 
-use crate::{active_only, metrics, singleton, start_fence};
+use crate::{active_only, image_command, metrics, singleton, start_fence};
 
 const PREFIX: &str = "honey.dev/";
 /// With `"false"` an apply does not wait until the object is ready.
@@ -12,7 +12,7 @@ const WAIT: &str = "honey.dev/wait";
 const SWITCHES: [&str; 4] = [singleton::MARK, active_only::MARK, start_fence::MARK, WAIT];
 /// Those that honey reads or writes otherwise.
 const OTHERS: [&str; 5] =
-    ["honey.dev/phase", "honey.dev/uses", "honey.dev/epoch", "honey.dev/about", start_fence::COMMANDS];
+    ["honey.dev/phase", "honey.dev/uses", "honey.dev/epoch", "honey.dev/about", image_command::COMMANDS];
 
 /// Kinds whose pods work on until somebody stops them, or again and again.
 const ENDLESS: [&str; 7] =

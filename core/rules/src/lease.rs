@@ -6,7 +6,11 @@ use std::{collections::BTreeSet, time::Duration};
 use honey_lease::{COPY, FOLDER, PROGRAM, SPREAD, STARTED, Terms};
 use serde_json::{Value, json};
 
-use crate::images::{pod, pod_mut};
+pub use crate::image_command::ImageCommand;
+use crate::{
+    image_command::{remember, remembered},
+    images::{meant, pod, pod_mut},
+};
 
 /// The `ConfigMap` with the program, in the namespace of the pods; their volume; and the init container that fills it
 /// instead.
@@ -15,15 +19,6 @@ pub const NAME: &str = "honey-lease";
 const MODE: u32 = 0o555;
 /// Who copies the program from its image, whoever the pod's own containers are.
 const NOBODY: u32 = 65534;
-
-/// What an image runs where its container does not say it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ImageCommand {
-    /// What comes first.
-    pub entrypoint: Vec<String>,
-    /// What follows, unless the container has `args`.
-    pub cmd: Vec<String>,
-}
 
 /// Has the pods of an object take the program from an image, whose entrypoint it is: it copies itself into their volume
 /// before any other container starts, for sidecars run it too. Comes before [`hold`].
@@ -73,6 +68,8 @@ pub(crate) fn wrap(
     terms: &Terms,
     of_image: impl Fn(&str) -> Result<ImageCommand, String>,
 ) -> Result<(), String> {
+    let tell = |image: String| of_image(&image).ok().map(|told| (image, told));
+    let told: Vec<_> = images_to_ask(object).into_iter().filter_map(tell).collect();
     let Some(pod) = pod_mut(object) else { return Err("it makes no pods".to_owned()) };
     if pod["shareProcessNamespace"] == true || pod["hostPID"] == true {
         return Err("its containers share processes, so that none ends with its command".to_owned());
@@ -82,7 +79,7 @@ pub(crate) fn wrap(
             Some(command) => command,
             None => {
                 let image = container["image"].as_str().unwrap_or_default();
-                let found = of_image(image).map(|image| with_arguments(container, image));
+                let found = of_image(image).map(|image| with_arguments(container, &image));
                 let why = match found {
                     Ok(command) if !command.is_empty() => Ok(command),
                     Ok(_) => Err("its image names none either".to_owned()),
@@ -103,6 +100,68 @@ pub(crate) fn wrap(
         let program = json!({ "name": NAME, "defaultMode": MODE });
         put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
     }
+    remember(object, told);
+    Ok(())
+}
+
+/// A container whose command was written down from its image.
+struct Written {
+    container: String,
+    /// The image that it has now.
+    image: String,
+    /// What that one runs, unless it is another image than before.
+    told: Option<ImageCommand>,
+    args: Vec<String>,
+}
+
+/// Such containers of an object, as it was `before` its images were exchanged.
+fn written(object: &Value, before: &Value) -> Vec<Written> {
+    let one = |then: &Value| {
+        let now = lasting(pod(object)?).find(|now| now["name"] == then["name"])?;
+        let (old, new) = (then["image"].as_str()?, now["image"].as_str()?);
+        // With `args` beside it, the command is the container's own.
+        let told = remembered(before, old).filter(|_| then["args"].is_null())?;
+        let command = terms_of(then).map(|(_, command)| command).or_else(|| own_command(then))?;
+        let args = told.args_in(&command)?;
+        let told = (meant(old) == meant(new)).then_some(told);
+        Some(Written { container: then["name"].as_str()?.to_owned(), image: new.to_owned(), told, args })
+    };
+    pod(before).into_iter().flat_map(lasting).filter_map(one).collect()
+}
+
+/// Images that have come in the place of those whose command an object had `before`.
+pub fn exchanged_images(object: &Value, before: &Value) -> Vec<String> {
+    written(object, before).into_iter().filter(|one| one.told.is_none()).map(|one| one.image).collect()
+}
+
+/// Has containers that ran what their image of `before` does run what their image of now does, with the same `args` and on
+/// the same terms. `of_image` is asked for the [`exchanged_images`].
+///
+/// # Errors
+/// Why they cannot, for people. The object is then good for nothing.
+pub fn follow_images(
+    object: &mut Value,
+    before: &Value,
+    of_image: impl Fn(&str) -> Result<ImageCommand, String>,
+) -> Result<(), String> {
+    let mut all = Vec::new();
+    for Written { container: called, image, told, args } in written(object, before) {
+        let lacks = |why: &str| format!("its container `{called}` has no `command`: {why}");
+        let told = told.map_or_else(|| of_image(&image), Ok).map_err(|why| lacks(&why))?;
+        let command = told.with(&args);
+        if command.is_empty() {
+            return Err(lacks("its image names none either"));
+        }
+        for container in pod_mut(object).into_iter().flat_map(lasting_mut).filter(|one| one["name"] == called)
+        {
+            container["command"] = match terms_of(container) {
+                Some((terms, _)) => json!(terms.around(&command)),
+                None => json!(command),
+            };
+        }
+        all.push((image, told));
+    }
+    remember(object, all);
     Ok(())
 }
 
@@ -150,13 +209,10 @@ pub fn images_to_ask(object: &Value) -> Vec<String> {
 }
 
 /// What a container runs that leaves it to its image, in one list: its `args` go into it.
-fn with_arguments(container: &mut Value, image: ImageCommand) -> Vec<String> {
-    // Kubernetes fills in variables, `$(NAME)`, in what a container says and not in what its image does.
-    let literal = |words: Vec<String>| words.into_iter().map(|word| word.replace('$', "$$"));
+fn with_arguments(container: &mut Value, image: &ImageCommand) -> Vec<String> {
     let own = container.as_object_mut().and_then(|container| container.remove("args"));
     let own: Vec<String> = own.and_then(|own| serde_json::from_value(own).ok()).unwrap_or_default();
-    let rest: Vec<String> = if own.is_empty() { literal(image.cmd).collect() } else { own };
-    literal(image.entrypoint).chain(rest).collect()
+    image.with(&own)
 }
 
 /// For which processor the program has to be where the nodes of a cluster have these; `has` says for which there is one.
@@ -263,7 +319,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::{
-        ImageCommand, bring, ends_within, hold, images_to_ask, is_held, needs_config_map, processor, rename,
+        ImageCommand, bring, ends_within, follow_images, hold, images_to_ask, is_held, needs_config_map,
+        processor, rename,
     };
 
     fn schedule(pod: Value) -> Value {
@@ -387,6 +444,32 @@ mod tests {
         let shell = held(plain(), &["sh", "-c"], &["exec /a $(cat x)"]).unwrap();
         assert_eq!(shell, "sh -c exec /a $$(cat x)", "it is the shell's to fill in");
         assert!(held(plain(), &[], &[]).unwrap_err().contains("`a` has no `command`"));
+    }
+
+    #[test]
+    fn what_an_image_ran_goes_with_that_image() {
+        let told = |image: &str| {
+            let version = image.rsplit(':').next().unwrap();
+            Ok(ImageCommand { entrypoint: vec![format!("/v{version}")], cmd: vec![format!("run-{version}")] })
+        };
+        let held = |image: &str| {
+            let mut object = schedule(json!({ "containers": [
+                { "name": "plain", "image": image },
+                { "name": "with-args", "image": image, "args": ["daily"] },
+                { "name": "own", "image": image, "command": ["/own"] },
+            ] }));
+            hold(&mut object, "n", 300, told).unwrap();
+            object
+        };
+        let (old, new) = ("r.io/a@sha256:1", "r.io/a@sha256:2");
+        let before = held(old);
+        let mut object = before.clone();
+        follow_images(&mut object, &before, unknown).unwrap();
+        assert_eq!(object, before, "nobody is asked about the same image");
+        let mut object: Value = serde_json::from_str(&before.to_string().replace(old, new)).unwrap();
+        assert!(follow_images(&mut object.clone(), &before, unknown).is_err());
+        follow_images(&mut object, &before, told).unwrap();
+        assert_eq!(object, held(new));
     }
 
     #[test]

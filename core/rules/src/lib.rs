@@ -16,6 +16,7 @@ pub mod edge;
 pub mod fencing;
 pub mod guard;
 pub mod hook;
+pub mod image_command;
 pub mod images;
 pub mod ingress;
 pub mod lease;

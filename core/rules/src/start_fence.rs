@@ -2,8 +2,7 @@
 //! name of their instance allows it, and never ends it. Pure.
 
 use honey_lease::Terms;
-use honey_model::Digest;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
 use crate::{
     lease::{self, ImageCommand},
@@ -12,8 +11,6 @@ use crate::{
 
 /// Marks a singleton that is to have one.
 pub(crate) const MARK: &str = "honey.dev/start-fence";
-/// What registries told of its images, written by honey: what was applied once does not need them any more.
-pub(crate) const COMMANDS: &str = "honey.dev/image-commands";
 
 /// Whether an object is to have one. No Job is: with the name of another instance in its command it would be another Job.
 pub fn is_wanted(object: &Value) -> bool {
@@ -30,30 +27,9 @@ pub fn put(
     of_image: impl Fn(&str) -> Result<ImageCommand, String>,
 ) -> Result<(), String> {
     let mut fenced = object.clone();
-    lease::wrap(&mut fenced, &Terms { name: name.to_owned(), seconds: None }, &of_image)?;
-    let mut told = Map::new();
-    for image in lease::images_to_ask(object) {
-        if let (Some(key), Ok(ImageCommand { entrypoint, cmd })) = (key(&image), of_image(&image)) {
-            told.insert(key, json!([entrypoint, cmd]));
-        }
-    }
-    if !told.is_empty() {
-        fenced["metadata"]["annotations"][COMMANDS] = json!(Value::Object(told).to_string());
-    }
+    lease::wrap(&mut fenced, &Terms { name: name.to_owned(), seconds: None }, of_image)?;
     *object = fenced;
     Ok(())
-}
-
-/// What an image runs, where an object that got a fence has that from its registry.
-pub fn remembered(object: &Value, image: &str) -> Option<ImageCommand> {
-    let told: Value = serde_json::from_str(object["metadata"]["annotations"][COMMANDS].as_str()?).ok()?;
-    let (entrypoint, cmd) = serde_json::from_value(told.get(key(image)?)?.clone()).ok()?;
-    Some(ImageCommand { entrypoint, cmd })
-}
-
-/// None for an image without a digest: it may run something else tomorrow.
-fn key(image: &str) -> Option<String> {
-    image.contains('@').then(|| Digest::of_bytes(image.as_bytes()).short().to_owned())
 }
 
 /// Has an object do without its fence, and without the program. One with a lease stays as it is.
@@ -67,8 +43,11 @@ pub fn take_away(object: &mut Value) {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{is_wanted, put, remembered, take_away};
-    use crate::lease::{self, ImageCommand};
+    use super::{is_wanted, put, take_away};
+    use crate::{
+        image_command::remembered,
+        lease::{self, ImageCommand},
+    };
 
     const COMMAND: &str = "/spec/template/spec/containers/0/command";
 

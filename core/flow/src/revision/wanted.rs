@@ -30,7 +30,7 @@ use crate::{
 /// # Errors
 /// HNY0920 where the revision is not kept, or nothing runs that could be rolled back; findings where the revision is
 /// another instance's and the stack cannot be read, which says what each instance has of its own; HNY0693 where its leases
-/// have no name any more.
+/// have no name any more; HNY0827 where nobody tells what an image runs that a singleton takes from the active instance.
 pub(crate) async fn wanted(
     session: &Session,
     instance: &str,
@@ -65,6 +65,7 @@ pub(crate) async fn wanted(
     for entry in objects.iter_mut().filter(|entry| is_one_anywhere(state, named, &entry.object)) {
         once(&mut entry.object, &session.config.cluster.k3s.version);
     }
+    let before: Vec<Value> = objects.iter().map(|entry| entry.object.clone()).collect();
     keep_names(&mut objects, &Running::new(state, instance));
     active_only::sort(&mut objects, instance, active, state);
     let mut diagnostics = Vec::new();
@@ -72,6 +73,8 @@ pub(crate) async fn wanted(
         let different = follow(&mut objects, &Running::new(state, leader), false);
         diagnostics.extend(keeps_images(instance, leader, &different));
     }
+    let followed = Box::pin(stack::start_fence::follow_images(session, &mut objects, &before, state)).await;
+    followed.map_err(FlowError::refused)?;
     let objects: Vec<_> = objects
         .into_iter()
         .filter_map(|entry| {

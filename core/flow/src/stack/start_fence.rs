@@ -9,6 +9,7 @@ use honey_lowering::start_fence_name;
 use honey_model::{Diagnostic, ImageReference, Severity, State, codes, text::visible};
 use honey_rules::{
     active_only::identity,
+    image_command::remembered,
     lease::{self, ImageCommand},
     start_fence,
 };
@@ -49,7 +50,9 @@ pub(super) async fn put(
         return Ok(Vec::new());
     }
     let program = program(session, instance, state).await;
-    let known = image_commands(session, objects, state).await;
+    let meant = objects.iter().filter(|entry| is_meant(&entry.object));
+    let images = meant.flat_map(|entry| lease::images_to_ask(&entry.object)).collect();
+    let known = image_commands(session, images, state).await;
     let of_image =
         |image: &str| known.get(image).cloned().unwrap_or_else(|| Err("it names no image".to_owned()));
     let is_withheld = |image: &String| {
@@ -122,20 +125,50 @@ async fn program(session: &Session, instance: &str, state: &State) -> Program {
     }
 }
 
-/// What images run whose containers do not say it. Registries are asked only for those that no instance has behind a fence.
+/// Has the objects of a revision, which got other images than they had `before` (by their order), run what these images do
+/// where they ran what the earlier ones did.
+///
+/// # Errors
+/// HNY0827 where nobody tells what one of them runs.
+pub(crate) async fn follow_images(
+    session: &Session,
+    objects: &mut [RenderedObject],
+    before: &[Value],
+    state: &State,
+) -> Result<(), Diagnostic> {
+    let images = objects
+        .iter()
+        .flat_map(|entry| lease::exchanged_images(&entry.object, &before[entry.order]))
+        .collect();
+    let known = image_commands(session, images, state).await;
+    let of_image =
+        |image: &str| known.get(image).cloned().unwrap_or_else(|| Err("it names no image".to_owned()));
+    for entry in objects {
+        if let Err(why) = lease::follow_images(&mut entry.object, &before[entry.order], of_image) {
+            let text = format!(
+                "{} cannot run the image of the active instance: {}",
+                called(entry),
+                visible(&why, 200)
+            );
+            let help = "try again when the registry answers, or roll the active instance back first";
+            return Err(Diagnostic::error(codes::WOULD_START_SINGLETONS, text).with_help(help).at("stack"));
+        }
+    }
+    Ok(())
+}
+
+/// What images run. Registries are asked only for those that no instance remembers.
 async fn image_commands(
     session: &Session,
-    objects: &[RenderedObject],
+    images: Vec<String>,
     state: &State,
 ) -> BTreeMap<String, Result<ImageCommand, String>> {
     let (mut known, mut new) = (BTreeMap::new(), Vec::new());
-    for entry in objects.iter().filter(|entry| is_meant(&entry.object)) {
-        for image in lease::images_to_ask(&entry.object) {
-            let mut applied = session.config.instances.keys().flat_map(|name| singletons(state, name));
-            match applied.find_map(|object| start_fence::remembered(object, &image)) {
-                Some(command) => drop(known.insert(image, Ok(command))),
-                None => new.push(image),
-            }
+    for image in images {
+        let mut applied = session.config.instances.keys().flat_map(|name| singletons(state, name));
+        match applied.find_map(|object| remembered(object, &image)) {
+            Some(command) => drop(known.insert(image, Ok(command))),
+            None => new.push(image),
         }
     }
     let told = commands(session, new).await;

@@ -20,7 +20,10 @@ use honey_model::{
     Address, Code, Fault, FaultClass, Found, Outcome, Ownership, Record, Secret, Severity,
     revision::RevisionName, value,
 };
-use honey_rules::lease;
+use honey_rules::{
+    lease::{self, ImageCommand},
+    start_fence,
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -346,4 +349,29 @@ async fn a_standby_that_follows_asks_for_leases_by_its_own_name() {
     assert_eq!(name, Some(&json!("honey-start.south.shop.shop.example")));
     let mut addresses = planned.plan.operations.iter().map(|one| one.address.as_str());
     assert!(addresses.any(|one| one == "south/kube/shop/ConfigMap/honey-lease"), "its pods start with it");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_standby_that_keeps_the_newer_image_runs_what_that_one_does() {
+    let mut shop = shop().await;
+    shop.config.dns.as_mut().unwrap().start_fence = Some(true);
+    let image = |digit: &str| format!("registry.example/shop@sha256:{}", digit.repeat(64));
+    let worker = |instance: &str| Address::of(&[instance, "kube", "shop", "Deployment", "worker"]);
+    let mut state = shop.world.store.state();
+    for (instance, digit, entrypoint) in [("south", "a", "/old"), ("north", "b", "/new")] {
+        let object = &mut state.resources.get_mut(&worker(instance)).unwrap().attributes["object"];
+        object["metadata"]["annotations"]["honey.dev/start-fence"] = json!("true");
+        object["spec"]["template"]["spec"]["containers"][0]["image"] = json!(image(digit));
+        let told = ImageCommand { entrypoint: vec![entrypoint.to_owned()], cmd: Vec::new() };
+        let name = format!("honey-start.{instance}.shop.shop.example");
+        start_fence::put(object, &name, |_| Ok(told.clone())).unwrap();
+    }
+    shop.world.store.set_state(state);
+    deployed_on(&shop, "south", "registry.example/shop:2").await;
+    let session = process(&shop.world, &shop.config);
+    let planned = Box::pin(rollback::plan(&session, "south", Some(1), PlanOptions::default())).await.unwrap();
+    let wanted = &planned.desired.resources[&worker("south")].desired;
+    let container = wanted.pointer("/object/spec/template/spec/containers/0").unwrap();
+    let command = json!(["/.honey/lease", "start", "honey-start.south.shop.shop.example", "--", "/new"]);
+    assert_eq!((&container["image"], &container["command"]), (&json!(image("b")), &command));
 }
