@@ -310,7 +310,7 @@ async fn an_apply_raises_the_start_fence_that_a_failover_could_not() {
     assert_eq!(names.record(name, "TXT"), [Wording::Text.value(Says::Fenced)]);
 }
 
-/// `files` name their disk by a reference from now on: the value is the same.
+/// As if `files` had named their disk by its id before, and by a reference now: the value is the same.
 #[tokio::test(start_paused = true)]
 async fn what_only_depends_on_something_else_is_recorded_so() {
     let (world, config) = things();
