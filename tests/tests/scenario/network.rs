@@ -121,7 +121,7 @@ fn the_vendors_firewall_lets_in_what_the_hosts_own_do() {
     assert!(own().all(|port| !open.contains_key(port)), "one server has no peers: {open:#?}");
     // More servers come behind it, and are let in, before they join.
     scene.honey(&["apply", "--yes"]).done();
-    let shut = scene.honey(&["plan", "--set", "cluster.firewall.ssh-from=[\"203.0.113.0/24\"]"]).ends(1);
+    let shut = scene.honey(&["plan", "--set", "cluster.firewall.ssh-from=[\"203.0.113.0/24\"]"]).ends(2);
     assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("127."), "{}", shut.seen());
     let recorded = scene.honey(&["state", "list", "hetzner/machine", "--json"]).done().json();
     assert_eq!(recorded["resources"][0]["address"], "hetzner/machine/node-1", "{recorded:#}");
@@ -142,7 +142,7 @@ fn the_api_is_closed_to_others_and_not_to_honey() {
     let scene = Scene::start();
     scene.edit("servers = 3", "servers = 1");
     scene.honey(&["apply", "--yes"]).done();
-    let shut = scene.honey(&["plan", "--set", "cluster.firewall.api-from=[\"203.0.113.0/24\"]"]).ends(1);
+    let shut = scene.honey(&["plan", "--set", "cluster.firewall.api-from=[\"203.0.113.0/24\"]"]).ends(2);
     assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("api-from"), "{}", shut.seen());
     scene.edit("[cluster.firewall]\n", "[cluster.firewall]\napi-from = [\"127.0.0.1\"]\n");
     scene.honey(&["apply", "--yes"]).done();
