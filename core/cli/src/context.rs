@@ -193,6 +193,11 @@ impl Context {
         Ok(if page.outcome == Outcome::Failed { failed } else { Exit::Done })
     }
 
+    /// These checks without the warnings that are acknowledged.
+    pub(crate) fn unacknowledged_checks(&self, checks: &[honey_model::Check]) -> Vec<honey_model::Check> {
+        Page::new(checks.to_vec()).without(|code| self.output.is_acknowledged(code)).checks
+    }
+
     /// Runs asynchronous work with Ctrl-C watched.
     pub(crate) fn block_on<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Fault};
+use honey_model::{Address, Check, Fault};
 use serde::Serialize;
 
 /// How an apply ended.
@@ -22,6 +22,8 @@ pub struct Applied {
     pub outdated: bool,
     /// What the verification found, where there was one.
     pub verified: Option<Verified>,
+    /// The checks of `honey verify` that it ended with. None of them has failed.
+    pub checks: Vec<Check>,
 }
 
 /// What the second look found.
@@ -29,4 +31,7 @@ pub struct Applied {
 pub struct Verified {
     /// Resources that are as wanted.
     pub as_wanted: usize,
+    /// Their addresses.
+    #[serde(skip)]
+    pub unchanged: Vec<Address>,
 }

@@ -219,6 +219,9 @@ pub(crate) async fn ended(
         Err(FlowError::Stopped(applied)) => applied.earlier.clone(),
         Err(_) => std::collections::BTreeMap::new(),
     };
+    if let Ok(applied) = &result {
+        summary.checks = context.unacknowledged_checks(&applied.checks);
+    }
     summary.vendor_calls = wired.vendor_calls();
     let options = context.options();
     summary.next = next.map(|command| command.replacen("honey ", &format!("honey {options}"), 1));

@@ -9,11 +9,12 @@ use honey_flow::action::{
         preflight_saved, resume, run as execute,
     },
     health::{Changed, settled},
-    watch::after_cutover,
+    watch::{Watched, after_cutover},
 };
 use honey_model::{Diagnostic, FaultClass, codes};
 use honey_ui::view::{
     apply::Show,
+    checks::brief,
     cutover::{Cutover, NameChange, StepState, StepView},
 };
 
@@ -249,40 +250,38 @@ async fn finding(
             false => Failure::Fault(Exit::Failed, Box::new(fault.clone())),
         });
     }
-    let watched = watched(wired, outcome, restored);
     if !context.output.json {
         show(&document)?;
-        return match watched.await? {
-            Some(returned) => Box::pin(finding(context, wired, plan, &returned, false)).await,
-            None => Ok(Exit::Done),
-        };
     }
-    // One document: with what does not answer.
-    match watched.await {
-        Ok(Some(returned)) => Box::pin(finding(context, wired, plan, &returned, false)).await,
+    // With `--json` one document: with the checks, or with what does not answer.
+    let ended = match watched(wired, outcome, restored).await {
+        Ok(Watched::Returned(returned)) => {
+            return Box::pin(finding(context, wired, plan, &returned, false)).await;
+        }
+        Ok(Watched::Stays(checks)) => {
+            let checks = context.unacknowledged_checks(&checks);
+            document["checks"] = serde_json::json!(checks);
+            context.output.show(|theme| brief(&checks, theme), &document)?;
+            return Ok(Exit::Done);
+        }
+        Err(failure) if !context.output.json => return Err(failure),
         Err(Failure::Diagnostics(exit, findings)) => {
             document["diagnostics"] = serde_json::json!([shown.diagnostics.clone(), findings].concat());
-            show(&document)?;
-            Err(Failure::Shown(exit))
+            Failure::Shown(exit)
         }
-        other => {
-            show(&document)?;
-            other.map(|_| Exit::Done)
-        }
-    }
+        Err(failure) => failure,
+    };
+    show(&document)?;
+    Err(ended)
 }
 
-/// Asks what has to answer where production is now. Gives back how it returned by itself, where it did.
-async fn watched(
-    wired: &Wired,
-    outcome: &CutoverOutcome,
-    restored: bool,
-) -> Result<Option<CutoverOutcome>, Failure> {
+/// Asks what has to answer where production is now.
+async fn watched(wired: &Wired, outcome: &CutoverOutcome, restored: bool) -> Result<Watched, Failure> {
     // Each with its own settings. To one that the configuration has no more nothing returns, and why is said then.
     let session = |instance: &str| wired.session_for(instance).unwrap_or_else(|_| wired.session.clone());
     if restored {
-        settled(&session(&outcome.active), &outcome.active, Changed::Instance).await?;
-        return Ok(None);
+        let checks = settled(&session(&outcome.active), &outcome.active, Changed::Instance).await?;
+        return Ok(Watched::Stays(checks));
     }
     Ok(Box::pin(after_cutover(&session(&outcome.to), &session(&outcome.from), outcome)).await?)
 }

@@ -61,7 +61,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             return watch(context, wired).await;
         }
         let found = observe(&wired.session, |name| nodes(wired, name), None).await?;
-        let shown = display(wired, &found);
+        let shown = display(context, wired, &found);
         context.output.show(|theme| shown.human(theme), &shown)?;
         Ok(exit(&found))
     })
@@ -82,7 +82,7 @@ async fn watch(context: &Context, wired: &Wired) -> Result<Exit, Failure> {
         };
         let is_read = match found {
             Ok(found) => {
-                let shown = display(wired, &found);
+                let shown = display(context, wired, &found);
                 ending = exit(&found);
                 last = Some((asked, found));
                 context.output.refresh(|theme| shown.human(theme), &shown)?
@@ -117,7 +117,7 @@ fn nodes(wired: &Wired, instance: &str) -> Option<u32> {
     Some(loaded.config.cluster.servers + loaded.config.cluster.agents)
 }
 
-fn display(wired: &Wired, found: &Observed) -> Status {
+fn display(context: &Context, wired: &Wired, found: &Observed) -> Status {
     let plugin = |name: &str| {
         wired.session.config.instances.get(name).map_or_else(|| "?".to_owned(), |one| one.plugin.clone())
     };
@@ -135,6 +135,7 @@ fn display(wired: &Wired, found: &Observed) -> Status {
         instances: found.instances.iter().map(|(name, one)| instance(name, plugin(name), one)).collect(),
         names: names.collect(),
         certificates: found.certificate.as_ref().map(|first| first.left.clone()),
+        checks: context.unacknowledged_checks(&found.checks),
         lock: found.locked_by.clone(),
         unfinished: unfinished.map(|unfinished| unfinished.run.clone()),
         resume: unfinished.and_then(|unfinished| Some(unfinished.ending.as_ref()?.command.clone())),

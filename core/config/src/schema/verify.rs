@@ -11,7 +11,7 @@ pub struct Verify {
     pub http: Vec<HttpCheck>,
     /// Ports that take a connection.
     pub tcp: Vec<TcpCheck>,
-    /// Whether `honey verify` and `honey status` also ask for the public names as their visitors do: by the public DNS, through
+    /// Whether honey also asks for the public names as their visitors do: by the public DNS, through
     /// the vendor's edge. Only where they stand behind it (`proxied` under `[dns]`).
     pub edge: bool,
     /// Whether honey also asks, from where it runs, each server at its public address for the public names, and the store of

@@ -50,7 +50,8 @@ pub async fn lock(session: &Session, command: &str) -> Result<Box<dyn Lock>, Flo
 /// # Errors
 /// A finding where the state has changed since the plan, or another instance runs a singleton (HNY0870 to HNY0872):
 /// nothing is changed then. `Stopped` with what failed, `Interrupted` where the operator stopped it, `Suspended`
-/// where journal, state or lock are lost: [`resume`] goes on. `Unverified` where something is still not as wanted.
+/// where journal, state or lock are lost: [`resume`] goes on. `Unverified` where something is still not as wanted,
+/// `Unhealthy` where a check of `honey verify` fails.
 pub async fn run(
     session: &Session,
     lock: &dyn Lock,
@@ -95,6 +96,7 @@ async fn finish(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowErro
 async fn change(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowError> {
     let (instance, purpose) = (begun.plan.instance.clone(), begun.plan.purpose);
     let options = PlanOptions::of(&begun.plan);
+    let new_names = begun.plan.operations.iter().any(|operation| operation.address.scope() == "dns");
     let mut applied = operations::execute(session, begun).await?;
     match purpose {
         Purpose::Apply => applied.verified = Some(verify(session, &instance, &options).await?),
@@ -106,8 +108,10 @@ async fn change(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowErro
     }
     if purpose == Purpose::Apply {
         start_fence::raise_missing(session).await?;
-        let changed = if options.only.is_none() { Changed::Instance } else { Changed::Part };
-        health::settled(session, &instance, changed).await?;
+        applied.checks = match applied.verified.as_ref().filter(|_| options.only.is_none()) {
+            Some(verified) => health::applied(session, &instance, &verified.unchanged, new_names).await?,
+            None => health::settled(session, &instance, Changed::Part).await?,
+        };
     }
     Ok(applied)
 }

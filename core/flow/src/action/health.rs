@@ -8,15 +8,18 @@
 //! | `metrics` | that metrics of the cluster arrive in their store |
 //! | `addresses` | what the operator names under `[verify]` |
 //! | `standby` | the same of a standby, for a rehearsal |
+//! | `occasion` | who asks, and what cannot fail then |
 //! | `after_change` | what an apply, a rollback and a cutover end with |
 //!
-//! `honey status` asks for all but the first and the last two.
+//! `all` is the one list of checks: for `honey verify`, for `honey status` and after a change. One that is not made is there
+//! too, and says why.
 
 mod addresses;
 mod after_change;
 mod expected;
 mod metrics;
 mod names;
+mod occasion;
 mod outside;
 mod standby;
 
@@ -29,9 +32,12 @@ use honey_rules::{active_only::ran_as_singleton, node::condition, singleton::mea
 use serde_json::Value;
 use tokio::time::timeout;
 
-pub(super) use after_change::healthy_for;
 pub use after_change::{Changed, settled};
+pub(super) use after_change::{applied, healthy_for};
+pub(super) use occasion::Occasion;
 pub(super) use standby::declared;
+
+use occasion::{PATIENCE, warned};
 
 use super::rehearsal::steps::{self, Found, context, text};
 use crate::{
@@ -44,10 +50,10 @@ use crate::{
     },
 };
 
-/// How long checks may take to hold, after an apply or again: an ingress learns of a pod a moment later.
-const PATIENCE: Duration = Duration::from_mins(2);
-/// How long machines, clusters and stores may take beyond that.
+/// How long machines and stores may take beyond the time for which they are asked again.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
+/// How long `honey status` waits for a cluster.
+const STATUS_LIMIT: Duration = Duration::from_secs(15);
 
 fn check(subject: &str, found: Found) -> Check {
     Check::judged(subject, codes::CHECK_FAILED, found)
@@ -61,67 +67,110 @@ fn check(subject: &str, found: Found) -> Check {
 /// Where the state cannot be read.
 pub async fn health(session: &Session, instance: &str) -> Result<Vec<Check>, FlowError> {
     let state = session.state().await?;
-    let leads = state.active.may_run_singletons(instance);
     Box::pin(renewed(session, instance)).await;
-    let has_stack = session.config.stack.is_some();
-    let (expected, running, workloads, (served, _)) = futures::join!(
-        expected::checks(session, &state, instance),
-        running(session, &state, instance, leads),
-        async { if has_stack { Some(workloads(session, &state, instance).await) } else { None } },
-        service(session, &state, instance, leads, PATIENCE),
-    );
-    let workloads = workloads.map(|found| check("workloads", found));
-    Ok(expected.into_iter().chain(running).chain(workloads).chain(served).collect())
+    Ok(Box::pin(all(session, &state, instance, Occasion::Verify)).await.0)
 }
 
-/// What an instance does for the world: its public names from every side, its metrics, and where it `leads` the operator's own
-/// checks. Beside them what each node served. What does not hold is asked again until `patience` is over; half a minute later
-/// whoever has not answered is given up.
-pub(super) async fn service(
+/// Every check of an instance, side by side, and what each node served. What nobody could ask fails in `honey verify` alone.
+pub(super) async fn all(
     session: &Session,
     state: &State,
     instance: &str,
-    leads: bool,
-    patience: Duration,
+    occasion: Occasion<'_>,
+) -> (Vec<Check>, Vec<Served>) {
+    let leads = state.active.may_run_singletons(instance);
+    let (expected, running, (service, served), own) = futures::join!(
+        in_time(occasion, "what is declared", Box::pin(expected::checks(session, state, instance, occasion))),
+        in_time(occasion, "what runs", Box::pin(running(session, state, instance, occasion))),
+        Box::pin(service(session, state, instance, occasion)),
+        own(session, leads),
+    );
+    let weighed = |check: Check| {
+        if occasion == Occasion::Verify || check.is_finding() { check } else { warned(check, instance) }
+    };
+    ([expected, running, service, own].into_iter().flatten().map(weighed).collect(), served)
+}
+
+fn late(subject: &str, code: Code, limit: Duration) -> Check {
+    Check::judged(subject, code, Err(format!("no answer within {} s", limit.as_secs())))
+}
+
+/// Checks of a cluster. One that does not answer keeps no status waiting.
+async fn in_time(
+    occasion: Occasion<'_>,
+    subject: &str,
+    checks: impl Future<Output = Vec<Check>>,
+) -> Vec<Check> {
+    if occasion != Occasion::Status {
+        return checks.await;
+    }
+    let checks = timeout(STATUS_LIMIT, checks).await;
+    checks.unwrap_or_else(|_| vec![late(subject, codes::CHECK_NOT_MADE, STATUS_LIMIT)])
+}
+
+/// What an instance does for the world: its public names from every side, and its metrics. Beside them what each node served.
+async fn service(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    occasion: Occasion<'_>,
 ) -> (Vec<Check>, Vec<Served>) {
     if session.config.stack.is_none() {
-        return (own(session, leads).await, Vec::new());
+        return (vec![Check::undeclared("stack", "the configuration has none")], Vec::new());
     }
-    let limit = patience + ANSWER_LIMIT;
-    let late = |subject: &str, code: Code| {
-        Check::judged(subject, code, Err(format!("no answer within {} s", limit.as_secs())))
-    };
-    let (names, metrics, own) = futures::join!(
-        timeout(limit, Box::pin(names::ask(session, state, instance, leads, patience))),
-        timeout(limit, Box::pin(metrics::check(session, state, instance, patience))),
-        own(session, leads),
+    let limit = if occasion == Occasion::Status { ANSWER_LIMIT } else { PATIENCE + ANSWER_LIMIT };
+    let (names, metrics) = futures::join!(
+        timeout(limit, Box::pin(names::ask(session, state, instance, occasion))),
+        timeout(limit, Box::pin(metrics::check(session, state, instance, occasion.patience()))),
     );
     // Machines say soon that they cannot be asked. What takes longer is a page.
     let (mut checks, served) =
-        names.unwrap_or_else(|_| (vec![late("public names", codes::NAMES_NOT_SERVED)], Vec::new()));
-    let metrics = metrics.unwrap_or_else(|_| Some(late("metrics", codes::CHECK_NOT_MADE)));
-    checks.extend(metrics.into_iter().chain(own));
+        names.unwrap_or_else(|_| (vec![late("public names", codes::NAMES_NOT_SERVED, limit)], Vec::new()));
+    let mut metrics = metrics.unwrap_or_else(|_| late("metrics", codes::CHECK_NOT_MADE, limit));
+    if occasion.is_change() {
+        // Their store learns of a change a minute later.
+        metrics = warned(metrics, instance);
+        // Nobody is led to a standby. Whether it could take over is for `honey readiness` to say.
+        if !state.active.may_run_singletons(instance) {
+            checks = checks.into_iter().map(|check| warned(check, instance)).collect();
+        }
+    }
+    checks.push(metrics);
     (checks, served)
 }
 
-/// What a cluster says at once, with a few lists.
-async fn running(session: &Session, state: &State, instance: &str, leads: bool) -> Vec<Check> {
-    let nodes = check("nodes", ready_nodes(session, instance).await);
-    if session.config.stack.is_none() {
-        return vec![nodes];
-    }
-    let singletons = match singletons(session, state, instance, leads).await {
-        Ok(0) => Check::undeclared("singletons", "the stack has none"),
-        Ok(count) if leads => Check::ok("singletons", format!("{count} run once")),
-        Ok(count) => Check::ok("singletons", format!("{count} are at rest")),
-        Err(why) => check("singletons", Err(why)),
+/// What a cluster says at once: of its nodes, its singletons and its other workloads.
+async fn running(session: &Session, state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<Check> {
+    let leads = state.active.may_run_singletons(instance);
+    let of_stack = async {
+        if session.config.stack.is_none() {
+            return Vec::new();
+        }
+        let (singletons, workloads) = futures::join!(
+            singletons(session, state, instance, leads),
+            workloads(session, state, instance, occasion),
+        );
+        let singletons = match singletons {
+            Ok(0) => Check::undeclared("singletons", "the stack has none"),
+            Ok(count) if leads => Check::ok("singletons", format!("{count} run once")),
+            Ok(count) => Check::ok("singletons", format!("{count} are at rest")),
+            Err(why) => check("singletons", Err(why)),
+        };
+        vec![singletons, workloads]
     };
-    vec![nodes, singletons]
+    let (nodes, of_stack) = futures::join!(ready_nodes(session, instance), of_stack);
+    let checks = std::iter::once(check("nodes", nodes)).chain(of_stack);
+    // A status has an alarm for each node, singleton and workload, and knows which of them a run is at work on.
+    checks.map(|check| if occasion == Occasion::Status { warned(check, instance) } else { check }).collect()
 }
 
 /// The operator's own checks are about production: a standby has none.
 async fn own(session: &Session, leads: bool) -> Vec<Check> {
-    if leads { addresses::checks(session).await } else { Vec::new() }
+    let verify = &session.config.verify;
+    if leads || (verify.http.is_empty() && verify.tcp.is_empty()) {
+        return addresses::checks(session).await;
+    }
+    vec![Check::left_out("your own checks", "they are about the active instance")]
 }
 
 async fn ready_nodes(session: &Session, instance: &str) -> Found {
@@ -141,27 +190,40 @@ async fn ready_nodes(session: &Session, instance: &str) -> Found {
     }
 }
 
-async fn workloads(session: &Session, state: &State, instance: &str) -> Found {
-    let cluster = session.cluster(instance).await.map_err(|fault| text(&fault))?;
+async fn workloads(session: &Session, state: &State, instance: &str, occasion: Occasion<'_>) -> Check {
+    const WORKLOADS: &str = "workloads";
+    let cluster = match session.cluster(instance).await {
+        Ok(cluster) => cluster,
+        Err(fault) => return check(WORKLOADS, Err(text(&fault))),
+    };
     let context = context(session, instance);
     let Some(all) = steps::ordinary(session, state, instance) else {
-        return Err("none is recorded; `honey apply` deploys the stack".to_owned());
-    };
-    let asked = all.iter().map(|(name, _)| async {
-        match cluster.readiness(&context, name).await {
-            Ok(Readiness::Ready) => None,
-            Ok(Readiness::Progressing { message } | Readiness::Failed { message }) => {
-                Some(format!("{}/{}: {}", name.kind, name.name, visible(&message, 200)))
-            }
-            Err(fault) => Some(format!("{}/{}: {fault}", name.kind, name.name)),
+        // An apply has deployed all that there is.
+        if occasion.is_change() {
+            return Check::undeclared(WORKLOADS, "the stack has none");
         }
+        return check(WORKLOADS, Err("none is recorded; `honey apply` deploys the stack".to_owned()));
+    };
+    // What is wrong, and whether waiting may end that.
+    let asked = all.iter().map(|(name, _)| async {
+        let (why, may_end) = match cluster.readiness(&context, name).await {
+            Ok(Readiness::Ready) => return None,
+            Ok(Readiness::Progressing { message }) => (visible(&message, 200), true),
+            Ok(Readiness::Failed { message }) => (visible(&message, 200), false),
+            Err(fault) => (text(&fault), false),
+        };
+        Some((format!("{}/{}: {why}", name.kind, name.name), may_end))
     });
-    let problems: Vec<String> = futures::future::join_all(asked).await.into_iter().flatten().collect();
-    match all.len() {
+    let (problems, may_end): (Vec<String>, Vec<bool>) =
+        futures::future::join_all(asked).await.into_iter().flatten().unzip();
+    let found = match all.len() {
         _ if !problems.is_empty() => Err(problems.join("; ")),
         0 => Ok("the stack has singletons alone".to_owned()),
         count => Ok(format!("{count} are ready")),
-    }
+    };
+    let found = check(WORKLOADS, found);
+    // A run has waited for those that it changed. Others may be on their way for a reason of their own: an autoscaler, say.
+    if occasion.is_change() && !may_end.contains(&false) { warned(found, instance) } else { found }
 }
 
 /// How many there are: each runs once on the active instance, and nowhere else.

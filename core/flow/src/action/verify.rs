@@ -19,7 +19,7 @@ pub async fn verify(session: &Session, instance: &str, options: &PlanOptions) ->
     api_is_back(session, instance).await;
     let planned = plan(session, instance, options).await?;
     if planned.plan.is_empty() {
-        return Ok(Verified { as_wanted: planned.plan.unchanged.len() });
+        return Ok(Verified { as_wanted: planned.plan.unchanged.len(), unchanged: planned.plan.unchanged });
     }
     Err(FlowError::Unverified(planned.plan.operations))
 }

@@ -1,5 +1,5 @@
 //! After a cutover: the checks of `[verify]` are watched for as long as `[cutover]` says. Where they fail for good,
-//! production goes back by a second cutover, but only while nothing is lost by it. Nodes, singletons and public names have to
+//! production goes back by a second cutover, but only while nothing is lost by it. The other checks of `honey verify` have to
 //! hold at the end, as after an apply.
 //!
 //! The first cutover is complete before anything is watched: a process that ends here leaves nothing to go on with.
@@ -27,10 +27,18 @@ const PATIENCE: Duration = Duration::from_mins(10);
 /// How long resolvers remember a name where its vendor chooses.
 const AUTOMATIC: Duration = Duration::from_mins(5);
 
+/// How production was found after a cutover.
+#[derive(Debug)]
+pub enum Watched {
+    /// It stays, with these checks. None of them has failed.
+    Stays(Vec<Check>),
+    /// It went back: `restored_because` says why.
+    Returned(Box<CutoverOutcome>),
+}
+
 /// Watches production after a cutover that has ended at its target. `session` has the configuration of the target, `back`
-/// that of the source. Gives back the return, where there was one: `restored_because` says why. Takes as long as
-/// `watch-seconds`, and four minutes more at most where nothing returns; twelve where resolvers may lead checks to the source,
-/// or an authority has yet to sign a certificate.
+/// that of the source. Takes as long as `watch-seconds`, and four minutes more at most where nothing returns; twelve where
+/// resolvers may lead checks to the source, or an authority has yet to sign a certificate.
 ///
 /// # Errors
 /// `Unhealthy` where the checks fail for good and production stays where it is, with HNY0888 where that is because a return
@@ -40,7 +48,7 @@ pub async fn after_cutover(
     session: &Session,
     back: &Session,
     moved: &CutoverOutcome,
-) -> Result<Option<CutoverOutcome>, FlowError> {
+) -> Result<Watched, FlowError> {
     let settings = &session.config.cutover;
     let state = session.state().await?;
     // Whether somebody has moved production since is asked before anything returns.
@@ -51,7 +59,7 @@ pub async fn after_cutover(
     let may_return = settings.returns && !moved.is_return;
     let watched = loop {
         let left = window.saturating_sub(started.elapsed());
-        match healthy_for(&as_left, &moved.to, Changed::Part, left).await {
+        match healthy_for(&as_left, &moved.to, left).await {
             // Perhaps of the source, which serves nobody else any more.
             Err(FlowError::Unhealthy(_)) if may_return && started.elapsed() < remembered.min(PATIENCE) => {}
             ended => break ended,
@@ -63,7 +71,7 @@ pub async fn after_cutover(
         Ok(()) => {
             let session = if window.is_zero() { &as_left } else { session };
             let settled = settled(session, &moved.to, Changed::Instance).await;
-            return settled.map(|()| None).map_err(stopped);
+            return settled.map(Watched::Stays).map_err(stopped);
         }
         Err(error) => return Err(stopped(error)),
     };
@@ -97,14 +105,14 @@ pub async fn after_cutover(
             let fault = Fault::new(FaultClass::Conflict, codes::CUTOVER_RETURNED, because).with_help(help);
             let steps = [moved.steps.clone(), returned.steps].concat();
             let (from, to) = (moved.from.clone(), moved.to.clone());
-            Ok(Some(CutoverOutcome {
+            Ok(Watched::Returned(Box::new(CutoverOutcome {
                 from,
                 to,
                 steps,
                 failed: None,
                 restored_because: Some(fault),
                 ..returned
-            }))
+            })))
         }
         Ok(returned) => {
             let why = returned.restored_because.map(|fault| fault.to_string()).unwrap_or_default();

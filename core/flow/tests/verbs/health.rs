@@ -79,7 +79,7 @@ async fn a_name_has_to_be_served_by_each_node_and_through_the_edge() {
     assert_eq!(outcomes(&shop, &names).await, [holds, fails, fails], "it takes valid ones alone");
     shop.config.tls = None;
     shop.config.dns.as_mut().unwrap().proxied = false;
-    assert_eq!(outcomes(&shop, &names).await, [holds, fails, None], "visitors do not");
+    assert_eq!(outcomes(&shop, &names).await, [holds, fails, Some(Outcome::Undeclared)], "visitors do not");
     shop.config.dns.as_mut().unwrap().proxied = true;
     present(&shop, "www.shop.example");
     let answer = HttpAnswer { status: 200, ..HttpAnswer::default() };
@@ -139,7 +139,7 @@ async fn a_port_that_is_closed_to_the_world_is_seen_where_the_world_may_come_in(
     shop.config.cluster.firewall.web = WebAccess::Edge;
     assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [Some(Outcome::Undeclared)], "nobody else gets in");
     shop.config.verify.outside = false;
-    assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [None]);
+    assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [Some(Outcome::Undeclared)], "and that is said");
 }
 
 #[tokio::test(start_paused = true)]
@@ -169,13 +169,13 @@ async fn metrics_have_to_arrive_where_the_stack_sends_them() {
     answers(r#"[{"metric":{},"value":[1800000000,"7"]}]"#);
     assert_eq!(outcomes(&shop, &[METRICS]).await, [Some(Outcome::Ok)]);
     shop.config.verify.outside = false;
-    assert_eq!(outcomes(&shop, &[METRICS]).await, [None]);
+    assert_eq!(outcomes(&shop, &[METRICS]).await, [Some(Outcome::Undeclared)], "and that is said");
 }
 
 /// What keeps a whole apply of an instance from ending well.
 async fn unsettled(shop: &Shop, instance: &str) -> Vec<String> {
     match settled(&process(&shop.world, &shop.config), instance, Changed::Instance).await {
-        Ok(()) => Vec::new(),
+        Ok(_) => Vec::new(),
         Err(FlowError::Unhealthy(checks)) => checks.into_iter().map(|check| check.subject).collect(),
         Err(other) => panic!("{other:?}"),
     }
@@ -191,7 +191,7 @@ async fn a_whole_apply_ends_well_only_where_production_serves_its_names() {
     assert_eq!(
         unsettled(&shop, "north").await,
         [""; 0],
-        "the edge is not asked: names may be new to the DNS"
+        "no answer of the edge: names may be new to the DNS"
     );
     shop.host("north", 1).answers(false);
     assert_eq!(unsettled(&shop, "north").await, [""; 0], "nobody gets in over ssh, and all is served");

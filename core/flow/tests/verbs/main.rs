@@ -14,6 +14,7 @@ mod dns_swap;
 mod earlier;
 mod epoch;
 mod events;
+mod every_check;
 mod failover;
 mod forget;
 mod health;

@@ -116,6 +116,11 @@ async fn it_changes_the_stack_alone_and_is_a_revision_itself() {
     let applied = roll_back(&shop, None).await.unwrap();
     assert!(applied.done.iter().all(|address| address.as_str().starts_with("north/kube/")), "{applied:?}");
     assert_eq!((image(&shop).as_str(), workers(&shop)), ("registry.example/shop:1", (1, 0)));
+    for subject in ["configuration", "nodes"] {
+        let holds =
+            applied.checks.iter().any(|check| check.subject == subject && check.outcome == Outcome::Ok);
+        assert!(holds, "{subject}: {:#?}", applied.checks);
+    }
     assert_eq!(revisions(&shop).await[0], (3, "rollback to 1".to_owned()));
     assert_eq!(shop.world.store.state().rolled_back, [("north".to_owned(), 1)].into());
     assert_eq!(shop.world.script.objects("driver metal", "apply"), [""; 0]);

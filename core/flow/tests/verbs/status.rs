@@ -47,7 +47,7 @@ async fn whoever_watches_asks_the_addresses_of_verify_every_half_a_minute() {
     for _ in 0..3 {
         tokio::time::sleep(Duration::from_secs(11)).await;
         seen = status(&session, |_| None, Some(&seen)).await.unwrap();
-        failed.push(seen.checks[0].text.contains("503"));
+        failed.push(seen.checks.iter().any(|check| check.subject == PAGE && check.text.contains("503")));
     }
     assert_eq!(failed, [false, false, true]);
 }

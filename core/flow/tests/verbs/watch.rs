@@ -9,7 +9,7 @@ use honey_flow::{
     FlowError,
     action::{
         cutover::{self, CutoverOutcome},
-        watch::after_cutover,
+        watch::{Watched, after_cutover},
     },
 };
 use honey_ports::{probe::HttpAnswer, store::StateStore as _};
@@ -34,7 +34,10 @@ fn watched_shop() -> Shop {
 
 async fn watch(shop: &Shop, moved: &CutoverOutcome) -> Result<Option<CutoverOutcome>, FlowError> {
     let (session, back) = (process(&shop.world, &shop.config), process(&shop.world, &shop.config));
-    after_cutover(&session, &back, moved).await
+    Ok(match after_cutover(&session, &back, moved).await? {
+        Watched::Stays(_) => None,
+        Watched::Returned(returned) => Some(*returned),
+    })
 }
 
 #[tokio::test(start_paused = true)]

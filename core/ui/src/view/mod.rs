@@ -3,6 +3,7 @@
 
 pub mod alarm;
 pub mod apply;
+pub mod checks;
 pub mod conformance;
 pub mod cost;
 pub mod cutover;

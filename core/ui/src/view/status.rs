@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use honey_model::text::visible;
+use honey_model::{Check, text::visible};
 use serde::Serialize;
 
-use super::alarm::Line;
+use super::{alarm::Line, checks::brief};
 use crate::{Role, Theme, table};
 
 /// One machine.
@@ -88,6 +88,9 @@ pub struct Status {
     /// For how long all certificates behind them are good: `63 days`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificates: Option<String>,
+    /// The checks of `honey verify`, of the active instance.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<Check>,
     /// Who holds the lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock: Option<String>,
@@ -168,6 +171,7 @@ impl Status {
         if let Some(left) = &self.certificates {
             let _ = writeln!(text, "  certificates are good for {}", visible(left, 20));
         }
+        text.push_str(&brief(&self.checks, theme));
         if let Some(lock) = &self.lock {
             let _ = writeln!(text, "\nlocked by {}", visible(lock, 200));
         }

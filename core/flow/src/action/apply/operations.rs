@@ -127,7 +127,7 @@ fn ended(
     let complete = outcome.is_complete();
     let Outcome { done, mut failed, skipped, interrupted, .. } = outcome;
     failed.sort_by(|a, b| a.0.cmp(&b.0));
-    let applied = Applied { instance, done, earlier, failed, skipped, outdated: false, verified: None };
+    let applied = Applied { instance, done, earlier, failed, skipped, ..Applied::default() };
     if complete {
         return Ok(applied);
     }

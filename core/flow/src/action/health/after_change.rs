@@ -2,26 +2,21 @@
 
 use std::time::Duration;
 
-use honey_model::{Check, State, codes};
+use honey_model::{Address, Check, State, codes};
 use honey_reach::wait::pause;
 use honey_rules::certificate::is_asked_for_by;
 
-use super::{PATIENCE, names, own, running};
+use super::{
+    all, names,
+    occasion::{Occasion, PATIENCE},
+    own,
+};
 use crate::{FlowError, Session, action::rehearsal::steps::context, objects};
 
 /// How long it may take where a controller of the cluster gets the certificate: its authority may ask by the public names, which
 /// lead there only since the change, and resolvers remember for minutes that there were none.
 const SIGNED_LIMIT: Duration = Duration::from_mins(10);
 const POLL: Duration = Duration::from_secs(2);
-
-/// The public names, as far as they are served at once. The store of the metrics learns of a change a minute later, and so does the
-/// public DNS: of a name that is asked for too early resolvers go on saying for long that there is none.
-async fn service_at_once(session: &Session, state: &State, instance: &str) -> Vec<Check> {
-    match session.config.stack {
-        Some(_) => Box::pin(names::ask(session, state, instance, false, Duration::ZERO)).await.0,
-        None => Vec::new(),
-    }
-}
 
 /// Whether an authority has yet to sign a certificate of the public names that a controller of the cluster asks it for. Nodes
 /// are asked for it where it is not among what has `failed` already.
@@ -33,30 +28,46 @@ async fn waits_for_authority(session: &Session, state: &State, instance: &str, f
     if failed.iter().any(is_unfit) {
         return true;
     }
-    let checks = service_at_once(session, state, instance).await;
+    // As after an apply that made the names: the edge is not asked.
+    let occasion = Occasion::Applied { unchanged: &[], new_names: true };
+    let (checks, _) = Box::pin(names::ask(session, state, instance, occasion)).await;
     checks.iter().any(is_unfit)
 }
 
 /// What changed last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Changed {
-    /// A whole instance, or who is active.
+    /// Who is active.
     Instance,
     /// A part: the rest may not be there yet.
     Part,
 }
 
-/// The checks after an apply or a move, asked until they hold: the operator's own, and of a whole instance its nodes and
-/// singletons, and where it leads the public names with their certificates. What else `honey verify` looks at, an apply has
-/// just waited for, or it takes longer. Whether a standby could serve the names is for `honey readiness` to say.
+/// The checks of `honey verify` after a move, asked until they hold; after a part the operator's own alone. Gives back all
+/// of them: those that cannot fail so early as warnings, and those that were not made with the reason.
 ///
 /// # Errors
 /// `Unhealthy` with those that do not hold after two minutes; ten where a certificate is still to be signed.
-pub async fn settled(session: &Session, instance: &str, changed: Changed) -> Result<(), FlowError> {
-    healthy_for(session, instance, changed, Duration::ZERO).await
+pub async fn settled(session: &Session, instance: &str, changed: Changed) -> Result<Vec<Check>, FlowError> {
+    let occasion = (changed == Changed::Instance).then_some(Occasion::Moved);
+    until_they_hold(session, instance, occasion, Duration::ZERO).await
 }
 
-/// The same, asked again and again until `window` is over.
+/// The same after a whole apply or a rollback, whose second plan found these `unchanged`. `new_names` says whether it changed
+/// public names.
+///
+/// # Errors
+/// Those of [`settled`].
+pub(in crate::action) async fn applied(
+    session: &Session,
+    instance: &str,
+    unchanged: &[Address],
+    new_names: bool,
+) -> Result<Vec<Check>, FlowError> {
+    until_they_hold(session, instance, Some(Occasion::Applied { unchanged, new_names }), Duration::ZERO).await
+}
+
+/// The operator's own checks, asked again and again until `window` is over.
 ///
 /// # Errors
 /// `Unhealthy` where for two minutes not all of them held, with those that do not hold at the end; ten minutes where an
@@ -64,31 +75,46 @@ pub async fn settled(session: &Session, instance: &str, changed: Changed) -> Res
 pub(in crate::action) async fn healthy_for(
     session: &Session,
     instance: &str,
-    changed: Changed,
     window: Duration,
 ) -> Result<(), FlowError> {
+    until_they_hold(session, instance, None, window).await.map(drop)
+}
+
+/// All checks; without an occasion the operator's own.
+async fn once(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    occasion: Option<Occasion<'_>>,
+) -> Vec<Check> {
+    let why = match occasion {
+        None => "only a part was applied; `honey verify` asks for all",
+        // Nobody waits for a cluster that has nothing to run.
+        Some(_) if objects::recorded(state, instance).next().is_none() => "nothing is deployed there",
+        Some(occasion) => return Box::pin(all(session, state, instance, occasion)).await.0,
+    };
+    let mut checks = own(session, state.active.may_run_singletons(instance)).await;
+    checks.push(Check::left_out("the cluster", why));
+    checks
+}
+
+async fn until_they_hold(
+    session: &Session,
+    instance: &str,
+    occasion: Option<Occasion<'_>>,
+    window: Duration,
+) -> Result<Vec<Check>, FlowError> {
     let state = session.state().await?;
     let session = &Box::new(session.as_of(&state));
     let leads = state.active.may_run_singletons(instance);
-    // Nobody waits for a cluster that has nothing to run.
-    let is_used = objects::recorded(&state, instance).next().is_some();
     let (started, mut failing_since) = (tokio::time::Instant::now(), None);
-    let is_whole = is_used && changed == Changed::Instance;
     loop {
-        let (own, running, served) = futures::join!(
-            own(session, leads),
-            async { if is_whole { running(session, &state, instance, leads).await } else { Vec::new() } },
-            async {
-                if is_whole && leads { service_at_once(session, &state, instance).await } else { Vec::new() }
-            },
-        );
-        let mut failed = [own, running, served].concat();
-        // Machines that let nobody in over ssh keep no cutover from its end.
-        failed.retain(Check::is_finding);
+        let checks = once(session, &state, instance, occasion).await;
+        let failed: Vec<Check> = checks.iter().filter(|check| check.is_finding()).cloned().collect();
         let elapsed = started.elapsed();
         failing_since = if failed.is_empty() { None } else { failing_since.or(Some(elapsed)) };
         let waits_for = match verdict(elapsed, failing_since, window) {
-            Some(true) => return Ok(()),
+            Some(true) => return Ok(checks),
             None => "waiting until the checks hold",
             Some(false) => {
                 let is_early =

@@ -1,14 +1,21 @@
 //! What the configuration declares and nothing waits for: policies, accounts, budgets, secrets. A cluster without them runs
 //! on, and nobody notices.
 
-use honey_model::{Address, Check, Diagnostic, State, codes, revision::RevisionName, text::listed};
+use honey_cluster_ops::recorded::name_of;
+use honey_lowering::spec::KUBE_SECRET;
+use honey_model::{
+    Address, Check, Diagnostic, Fault, Record, State, codes, revision::RevisionName, text::listed,
+};
+use honey_ports::cluster::ObjectName;
 
+use super::occasion::Occasion;
 use crate::{
     Session,
-    action::{plan::plan, plan_options::PlanOptions},
+    action::{plan::plan, plan_options::PlanOptions, records::of_scope, rehearsal::steps::context},
     revision,
 };
 
+const CONFIGURATION: &str = "configuration";
 /// What is declared, by the kinds of its objects.
 const EXPECTED: [(&str, &[&str]); 4] = [
     ("policies", &["NetworkPolicy", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"]),
@@ -18,12 +25,36 @@ const EXPECTED: [(&str, &[&str]); 4] = [
 ];
 /// Objects that one line names.
 const NAMED: usize = 4;
+/// Objects of one line that a cluster is asked for at once.
+const AT_ONCE: usize = 16;
 const HELP: &str = "`honey plan` shows the difference, `honey apply` takes it away";
+
+/// By a plan in `honey verify`, and by the one that an apply has just made. A status and a move make none: it asks every vendor and
+/// machine, takes the operator's secrets, and finds what is not applied yet. They ask whether all is there that was applied.
+pub(super) async fn checks(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    occasion: Occasion<'_>,
+) -> Vec<Check> {
+    match occasion {
+        Occasion::Verify => planned(session, state, instance).await,
+        Occasion::Applied { unchanged, .. } => compared(session, &[], unchanged),
+        Occasion::Status | Occasion::Moved => {
+            let mut checks =
+                vec![Check::left_out(CONFIGURATION, "that takes a plan, as `honey verify` makes one")];
+            if session.config.stack.is_some() {
+                let asked = EXPECTED.map(|(subject, kinds)| there(session, state, instance, subject, kinds));
+                checks.extend(futures::future::join_all(asked).await);
+            }
+            checks
+        }
+    }
+}
 
 /// Compares an instance with what is declared for it: the configuration, or the revision that it runs since a rollback. Another
 /// change that is not applied yet is no fault of what runs.
-pub(super) async fn checks(session: &Session, state: &State, instance: &str) -> Vec<Check> {
-    let subject = "configuration";
+async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check> {
     let revision = match state.rolled_back.get(instance) {
         Some(back_to) => {
             // A part of the stack may have been applied since: then the newest revision has that, too.
@@ -38,23 +69,66 @@ pub(super) async fn checks(session: &Session, state: &State, instance: &str) -> 
         Err(error) => {
             let text = format!("nobody can tell whether all is there that is declared: {error}");
             let finding = Diagnostic::error(codes::NOT_CONVERGED, text);
-            return vec![Check::found(subject, finding.with_help("`honey plan` says more"))];
+            return vec![Check::found(CONFIGURATION, finding.with_help("`honey plan` says more"))];
         }
     };
-    let whole = match plan.operations.len() {
-        0 => Check::ok(subject, format!("{} resources are as configured", plan.unchanged.len())),
+    let differing: Vec<&Address> = plan.operations.iter().map(|operation| &operation.address).collect();
+    compared(session, &differing, &plan.unchanged)
+}
+
+fn compared(session: &Session, differing: &[&Address], unchanged: &[Address]) -> Vec<Check> {
+    let whole = match differing.len() {
+        0 => Check::ok(CONFIGURATION, format!("{} resources are as configured", unchanged.len())),
         count => {
             let finding =
                 Diagnostic::warning(codes::NOT_CONVERGED, format!("{count} resources differ from it"));
-            Check::found(subject, finding.with_help("`honey plan` shows the difference"))
+            Check::found(CONFIGURATION, finding.with_help("`honey plan` shows the difference"))
         }
     };
     let mut checks = vec![whole];
     if session.config.stack.is_some() {
-        let differing: Vec<&Address> = plan.operations.iter().map(|operation| &operation.address).collect();
-        checks.extend(EXPECTED.map(|(subject, kinds)| judge(subject, kinds, &differing, &plan.unchanged)));
+        checks.extend(EXPECTED.map(|(subject, kinds)| judge(subject, kinds, differing, unchanged)));
     }
     checks
+}
+
+/// Whether the cluster has all objects of these kinds that are recorded.
+async fn there(session: &Session, state: &State, instance: &str, subject: &str, kinds: &[&str]) -> Check {
+    let recorded = of_scope(state, instance).filter_map(|(_, record)| object_of(record));
+    let names: Vec<ObjectName> = recorded.filter(|name| kinds.contains(&name.kind.as_str())).collect();
+    if names.is_empty() {
+        return Check::undeclared(subject, "the stack has none");
+    }
+    match gone(session, instance, &names).await {
+        Ok(gone) if gone.is_empty() => Check::ok(subject, format!("{} are there", names.len())),
+        Ok(gone) => {
+            let text = format!("applied and gone: {}", listed(&gone, NAMED));
+            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP))
+        }
+        Err(fault) => Check::judged(subject, codes::CHECK_NOT_MADE, Err(fault.to_string())),
+    }
+}
+
+/// The object of a cluster that a record stands for.
+fn object_of(record: &Record) -> Option<ObjectName> {
+    if record.kind != KUBE_SECRET {
+        return name_of(record.attributes.get("object")?).ok();
+    }
+    let text = |field: &str| record.attributes[field].as_str().map(str::to_owned);
+    let (api_version, kind) = ("v1".to_owned(), "Secret".to_owned());
+    Some(ObjectName { api_version, kind, namespace: text("namespace"), name: text("name")? })
+}
+
+async fn gone(session: &Session, instance: &str, names: &[ObjectName]) -> Result<Vec<String>, Fault> {
+    let (cluster, context) = (session.cluster(instance).await?, context(session, instance));
+    let mut gone = Vec::new();
+    for some in names.chunks(AT_ONCE) {
+        let asked: Vec<_> = some.iter().map(|name| cluster.get(&context, name)).collect();
+        let found = futures::future::try_join_all(asked).await?;
+        let missing = some.iter().zip(found).filter(|(_, live)| live.is_none());
+        gone.extend(missing.map(|(name, _)| format!("{}/{}", name.kind, name.name)));
+    }
+    Ok(gone)
 }
 
 fn judge(subject: &str, kinds: &[&str], differing: &[&Address], unchanged: &[Address]) -> Check {

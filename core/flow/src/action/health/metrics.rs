@@ -13,19 +13,13 @@ use crate::{Session, objects, phase::taken};
 const METRICS: &str = "metrics";
 const POLL: Duration = Duration::from_secs(5);
 
-/// Asks until some have come, for `patience` and 15 seconds more at most: the first ones of a new cluster take a minute. None
-/// where `[verify]` leaves it out.
-pub(super) async fn check(
-    session: &Session,
-    state: &State,
-    instance: &str,
-    patience: Duration,
-) -> Option<Check> {
+/// Asks until some have come, for `patience` and 15 seconds more at most: the first ones of a new cluster take a minute.
+pub(super) async fn check(session: &Session, state: &State, instance: &str, patience: Duration) -> Check {
     if !session.config.verify.outside {
-        return None;
+        return Check::left_out(METRICS, "`outside = false` under [verify]");
     }
     let Some(asked) = query(&objects::recorded(state, instance).collect::<Vec<_>>()) else {
-        return Some(Check::undeclared(METRICS, "the stack does not say where they go"));
+        return Check::undeclared(METRICS, "the stack does not say where they go");
     };
     let context = session.reading(&kubeconfig_address(instance));
     let started = tokio::time::Instant::now();
@@ -33,7 +27,7 @@ pub(super) async fn check(
         let found = ask(session, instance, &asked).await;
         let is_over = found.outcome != Outcome::Failed || started.elapsed() >= patience;
         if is_over || pause(&context, "waiting for metrics", POLL).await.is_err() {
-            return Some(found);
+            return found;
         }
     }
 }

@@ -1,13 +1,14 @@
 //! The public names of an instance: on each of its nodes, from outside, the certificates that these show, and the way of its
 //! visitors.
 
-use std::time::Duration;
-
 use honey_model::{Check, Diagnostic, Outcome, State, codes};
 use honey_reach::clock::now_seconds;
 use honey_rules::pages::Page;
 
-use super::outside::{self, Outside};
+use super::{
+    occasion::{Occasion, warned},
+    outside::{self, Outside},
+};
 use crate::{
     Session,
     phase::{
@@ -21,14 +22,13 @@ const CERTIFICATES: &str = "certificates on each node";
 const EDGE: &str = "public names through the edge";
 
 /// Whether every node serves every name, and with a certificate that lasts; whether servers do so at their public addresses,
-/// too; and, where the `edge` is asked, whether visitors get there through it. Beside the checks what each node served. Takes
-/// `patience` and a minute at most.
+/// too; and whether visitors get there through the edge. Beside the checks what each node served. Takes the patience of the
+/// occasion and a minute at most.
 pub(super) async fn ask(
     session: &Session,
     state: &State,
     instance: &str,
-    edge: bool,
-    patience: Duration,
+    occasion: Occasion<'_>,
 ) -> (Vec<Check>, Vec<Served>) {
     let undeclared = |why: &str| (vec![Check::undeclared(ON_NODES, why)], Vec::new());
     let public = pages::public(session, state, instance);
@@ -39,9 +39,17 @@ pub(super) async fn ask(
         return undeclared("the stack has no Ingress for the public names");
     }
     let is_proxied = session.config.dns.as_ref().is_some_and(|dns| dns.proxied);
-    let is_asked = edge && is_proxied && session.config.verify.edge;
-    let edge = async { if is_asked { Some(through_the_edge(session, &public).await) } else { None } };
-    let on_nodes = Box::pin(pages::ask(session, state, instance, patience));
+    let edge = async {
+        match without_edge(session, state.active.may_run_singletons(instance), occasion) {
+            Some(why) => Check::left_out(EDGE, why),
+            None => match through_the_edge(session, &public).await {
+                // The names may not have come round yet, or this machine does not get there.
+                (check, false) if occasion.is_change() => warned(check, instance),
+                (check, _) => check,
+            },
+        }
+    };
+    let on_nodes = Box::pin(pages::ask(session, state, instance, occasion.patience()));
     let outside = Box::pin(outside::check(session, instance, &public));
     let (on_nodes, outside, edge) = futures::join!(on_nodes, outside, edge);
     let (on_nodes, served) = match on_nodes {
@@ -50,31 +58,47 @@ pub(super) async fn ask(
     };
     let nodes_serve = on_nodes.outcome == Outcome::Ok;
     let mut checks = vec![on_nodes];
-    if !served.is_empty() {
+    if served.is_empty() {
+        checks.push(Check::left_out(CERTIFICATES, "no node could be asked"));
+    } else {
         let judged = judge(&served, pages::edge_may_take_any(session), now_seconds());
         checks.push(certificates(judged));
     }
     let outside = match outside {
-        Some(Outside::Judged(check)) => Some(check),
-        Some(Outside::Closed { why, in_reach }) => {
-            let gets_in = match &edge {
-                Some(edge) => edge.outcome == Outcome::Ok,
+        Outside::Judged(check) => check,
+        Outside::Closed { why, in_reach } => {
+            let gets_in = match edge.outcome {
                 // Where the nodes themselves serve the names, only a firewall can be in the way.
-                None if nodes_serve && is_proxied && session.config.verify.edge => {
-                    through_the_edge(session, &public).await.outcome == Outcome::Ok
+                Outcome::Undeclared if nodes_serve && is_proxied && session.config.verify.edge => {
+                    through_the_edge(session, &public).await.0.outcome == Outcome::Ok
                 }
-                None => false,
+                outcome => outcome == Outcome::Ok,
             };
-            Some(match gets_in {
+            match gets_in {
                 true => outside::edge_alone(),
                 false if nodes_serve && !in_reach => outside::not_seen(&why),
                 false => outside::not_served(session, why),
-            })
+            }
         }
-        None => None,
     };
-    checks.extend(outside.into_iter().chain(edge));
+    checks.extend([outside, edge]);
     (checks, served)
+}
+
+/// Why the edge is not asked; none where it is.
+fn without_edge(session: &Session, leads: bool, occasion: Occasion<'_>) -> Option<&'static str> {
+    if !session.config.dns.as_ref().is_some_and(|dns| dns.proxied) {
+        Some("the names stand behind none")
+    } else if !session.config.verify.edge {
+        Some("`edge = false` under [verify]")
+    } else if !leads {
+        Some("it leads to the active instance alone")
+    } else if matches!(occasion, Occasion::Applied { new_names: true, .. }) {
+        // Of a name that is asked for too early resolvers go on saying for long that there is none.
+        Some("the names have only just changed; `honey verify` asks in a few minutes")
+    } else {
+        None
+    }
 }
 
 fn certificates(found: Certificates) -> Check {
@@ -91,21 +115,22 @@ fn certificates(found: Certificates) -> Check {
     }
 }
 
-/// Each name as its visitors ask for it: by the public DNS, over TLS.
-async fn through_the_edge(session: &Session, pages: &[Page]) -> Check {
+/// Each name as its visitors ask for it: by the public DNS, over TLS. Beside it whether the edge itself gave a wrong answer.
+async fn through_the_edge(session: &Session, pages: &[Page]) -> (Check, bool) {
     let probe = session.ports.probe.as_ref();
     let asked = pages.iter().map(async |page| {
         let url = format!("https://{}{}", page.host, page.path);
         match probe.http(&url).await {
             Ok(answer) if page.is_served(Some(answer.status)) => None,
-            Ok(answer) => Some(format!("{url}: HTTP {}", answer.status)),
-            Err(fault) => Some(fault.message),
+            Ok(answer) => Some((format!("{url}: HTTP {}", answer.status), true)),
+            Err(fault) => Some((fault.message, false)),
         }
     });
-    let problems: Vec<String> = futures::future::join_all(asked).await.into_iter().flatten().collect();
+    let (problems, answered): (Vec<String>, Vec<bool>) =
+        futures::future::join_all(asked).await.into_iter().flatten().unzip();
     let found =
         if problems.is_empty() { Ok(format!("{} answer", pages.len())) } else { Err(problems.join("; ")) };
-    Check::judged(EDGE, codes::CHECK_FAILED, found)
+    (Check::judged(EDGE, codes::CHECK_FAILED, found), answered.contains(&true))
 }
 
 #[cfg(test)]

@@ -38,20 +38,20 @@ pub(super) enum Outside {
     },
 }
 
-/// Asks every server for every name, side by side. Takes 20 seconds at most. None where `[verify]` leaves it out. Agents
-/// are not asked: names lead to the servers.
-pub(super) async fn check(session: &Session, instance: &str, pages: &[Page]) -> Option<Outside> {
+/// Asks every server for every name, side by side. Takes 20 seconds at most. Agents are not asked: names lead to
+/// the servers.
+pub(super) async fn check(session: &Session, instance: &str, pages: &[Page]) -> Outside {
     if !session.config.verify.outside {
-        return None;
+        return Outside::Judged(Check::left_out(OUTSIDE, "`outside = false` under [verify]"));
     }
     if session.config.cluster.firewall.web == WebAccess::Edge {
-        return Some(Outside::Judged(edge_alone()));
+        return Outside::Judged(edge_alone());
     }
     let servers = match servers(session, instance).await {
         Ok(servers) => servers,
         Err(error) => {
             let check = Check::judged(OUTSIDE, codes::CHECK_NOT_MADE, Err(error.to_string()));
-            return Some(Outside::Judged(check));
+            return Outside::Judged(check);
         }
     };
     let reached: Vec<(String, IpAddr)> = servers
@@ -59,20 +59,20 @@ pub(super) async fn check(session: &Session, instance: &str, pages: &[Page]) -> 
         .filter_map(|server| Some((format!("{instance}/{}", server.name), public_address(&server.machine)?)))
         .collect();
     if reached.is_empty() {
-        return Some(Outside::Judged(Check::left_out(OUTSIDE, "no server has a public address")));
+        return Outside::Judged(Check::left_out(OUTSIDE, "no server has a public address"));
     }
     let asked =
         reached.iter().flat_map(|server| pages.iter().map(move |page| problem(session, server, page)));
     let answers = futures::future::join_all(asked).await;
     let is_closed = answers.iter().all(Result::is_err);
-    Some(match answers.into_iter().find_map(|answer| answer.unwrap_or_else(Some)) {
+    match answers.into_iter().find_map(|answer| answer.unwrap_or_else(Some)) {
         Some(why) if is_closed => Outside::Closed { why, in_reach: in_reach(session, &servers).await },
         Some(why) => Outside::Judged(not_served(session, why)),
         None => {
             let text = format!("{} names on {} servers", pages.len(), reached.len());
             Outside::Judged(Check::ok(OUTSIDE, text))
         }
-    })
+    }
 }
 
 /// Nobody else is to get in.

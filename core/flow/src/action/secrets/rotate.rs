@@ -178,8 +178,8 @@ async fn attempt(
     }
     let instance = planned.plan.instance;
     let verified = Some(verify(session, &instance, options).await?);
-    health::settled(session, &instance, Changed::Part).await?;
-    Ok(Applied { instance, verified, ..Applied::default() })
+    let checks = health::settled(session, &instance, Changed::Part).await?;
+    Ok(Applied { instance, verified, checks, ..Applied::default() })
 }
 
 async fn take_back(

@@ -7,7 +7,7 @@ use std::{
     net::IpAddr,
 };
 
-use honey_model::{Active, Alarm};
+use honey_model::{Active, Alarm, codes};
 use honey_ports::cluster::{NodeStatus, Readiness};
 
 use super::{Certificate, InstanceStatus, MachineLine, RecordLine, SingletonStatus, Status};
@@ -55,6 +55,8 @@ pub(super) fn of(status: &Status) -> Vec<Alarm> {
     }
     // Whoever could not be asked is an alarm as a node or as a cluster.
     let failed = status.checks.iter().filter(|check| check.is_finding());
+    // What a run has deleted may still be recorded.
+    let failed = failed.filter(|check| !building || check.code != Some(codes::NOT_CONVERGED));
     alarms.extend(
         failed.map(|check| Alarm::CheckFailed { check: check.subject.clone(), why: check.text.clone() }),
     );

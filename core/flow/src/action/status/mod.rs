@@ -33,7 +33,10 @@ pub use overview::{InstanceStatus, MachineLine, Status, Unfinished, WorkloadStat
 
 pub use crate::phase::singleton_status::SingletonStatus;
 
-use super::{health::service, unfinished::ending};
+use super::{
+    health::{Occasion, all},
+    unfinished::ending,
+};
 use crate::{
     FlowError, Session,
     epoch::{self, Answer},
@@ -43,7 +46,7 @@ use crate::{
 /// For how long the answers of production count while somebody watches.
 const CHECKS_COUNT: Duration = Duration::from_secs(30);
 
-/// Reads all instances side by side, and asks what production does for the world. `nodes` says how many servers and agents an
+/// Reads all instances side by side, and makes the checks of `honey verify` on the active one. `nodes` says how many servers and agents an
 /// instance is configured with; none where its configuration does not say.
 /// Changes no instance, and waits for no cluster longer than a fixed short time:
 /// what does not answer is an alarm. What vendors said for `earlier`, a status of a moment ago, counts on unless another
@@ -121,7 +124,7 @@ async fn strangers(session: &Session, state: &State, earlier: Option<&Status>) -
     }
 }
 
-/// What production does for the world, its certificate, and when that was asked. Nothing where there is no production.
+/// The checks of production, its certificate, and when they were made. Nothing where there is no production.
 async fn production(
     session: &Session,
     state: &State,
@@ -131,7 +134,16 @@ async fn production(
     match (earlier.filter(is_fresh), &state.active) {
         (Some(earlier), _) => (earlier.checks.clone(), earlier.certificate.clone(), earlier.checked),
         (None, Active::Instance { name, .. }) => {
-            let (checks, served) = Box::pin(service(session, state, name, true, Duration::ZERO)).await;
+            let session = Box::new(session.as_of(state));
+            let (mut checks, served) = Box::pin(all(&session, state, name, Occasion::Status)).await;
+            let standbys =
+                session.config.instances.keys().filter(|other| *other != name && state.is_built(other));
+            checks.extend(standbys.map(|standby| {
+                let why = format!(
+                    "all but nodes, workloads and singletons; `honey verify --provider {standby}` asks"
+                );
+                Check::left_out(format!("standby {standby}"), &why)
+            }));
             (checks, certificate::first(&served, name), Some(Instant::now()))
         }
         (None, _) => (Vec::new(), None, None),

@@ -30,8 +30,7 @@ pub struct Status {
     /// What the active instance shows for them over TLS.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
-    /// What production does for the world, as `honey verify` finds it: the public names, metrics, and the operator's own checks
-    /// under `[verify]`.
+    /// The checks of `honey verify`, of the active instance.
     pub checks: Vec<Check>,
     /// When these were made.
     #[serde(skip)]

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
-use honey_model::{Address, Diagnostic, text::visible};
+use honey_model::{Address, Check, Diagnostic, text::visible};
 use serde::Serialize;
 
 use super::{Failed, PhaseTime, RunRecord};
 use crate::{
     Role, Theme, diagnostics, table,
-    view::{counted, role::InstanceRole, took},
+    view::{checks::brief, counted, role::InstanceRole, took},
 };
 
 /// One thing that exists now.
@@ -49,6 +49,9 @@ pub struct Summary {
     pub failed: Vec<Failed>,
     /// What was not tried, with what failed before it.
     pub skipped: Vec<(Address, Address)>,
+    /// The checks of `honey verify` that it ended well with.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<Check>,
     /// Warnings and notes.
     pub diagnostics: Vec<Diagnostic>,
     /// The next command, where there is one.
@@ -101,6 +104,7 @@ impl Summary {
             let row = |(plugin, calls): (&String, &u64)| vec![visible(plugin, 60), calls.to_string()];
             text.push_str(&table::columns(&self.vendor_calls.iter().map(row).collect::<Vec<_>>(), 2, theme));
         }
+        text.push_str(&brief(&self.checks, theme));
         for failed in &self.failed {
             let _ = writeln!(text, "\n{} {} failed", theme.paint(Role::Bad, "✗"), failed.address);
             text.push_str(&diagnostics::fault(&failed.fault, theme));
