@@ -77,6 +77,27 @@ fn a_chart_is_inspected_as_the_release_that_a_plan_makes_of_its_tables() {
     }
 }
 
+#[test]
+fn a_chart_is_proposed_for_the_kubernetes_and_with_the_parameters_of_a_plan() {
+    let place = with_chart();
+    // Writes down its words, and the values on its input.
+    let notes = "read -r values\necho \"$* $values\" > \"${0%/*}/told\"\n";
+    program(&place, "helm", &format!("{notes}{HELM}"));
+    let told = |arguments: &[&str]| {
+        printed(&place, arguments);
+        fs::read_to_string(place.path().join("bin/told")).unwrap()
+    };
+    let first = told(&["init", "--name", "shop", "--stack", "chart"]);
+    let written = fs::read_to_string(place.path().join("honey.toml")).unwrap();
+    let version = first.split("--kube-version ").nth(1).unwrap().split_whitespace().next().unwrap();
+    assert!(written.contains(&format!("version = \"{version}\"")), "{first}");
+
+    let stack = "[stack]\nsource = \"chart\"\nnamespace = \"shop\"\nparameters = { color = \"blue\" }\n";
+    write(&place, "honey.toml", &format!("{VALUES}[cluster.k3s]\nversion = \"v1.33.1+k3s1\"\n{stack}"));
+    let second = told(&["stack", "inspect", "chart"]);
+    assert!(second.contains("--kube-version v1.33.1") && second.contains("blue"), "{second}");
+}
+
 /// Writes down its name and first word. Where a file `charts` lies beside it, it fails unless it is told to render them.
 const KUSTOMIZE: &str = r#"echo "${0##*/} $1" >> "${0%/*}/told"
 [ "$2" = --help ] && exit

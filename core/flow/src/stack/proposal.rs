@@ -7,14 +7,15 @@ use std::{
 };
 
 use honey_catalogue::RenderedObject;
-use honey_lowering::{keys_used_by_pods, pod_of};
+use honey_config::schema::K3s;
+use honey_lowering::{hide, keys_used_by_pods, pod_of};
 use honey_model::{Diagnostic, ImageReference, codes, kubernetes::group_of, revision::is_job};
 use honey_reach::path_of;
 use honey_rules::{autoscaler, maybe_singleton::may_have_to_be, pages, singleton};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{own_images, place::open};
+use super::{chart_capabilities::of_cluster, own_images, place::open};
 
 /// What was found in a stack.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -48,18 +49,33 @@ pub struct SecretKeys {
     pub all: bool,
 }
 
-/// Reads a stack as it would be applied. `source` is what `[stack] source` would say, seen from `base`; `release` is what a
-/// plan would call a chart's, and `namespace` is proposed unless the manifests name another one.
+/// What a plan would tell a stack.
+#[derive(Clone, Debug, Default)]
+pub struct Told {
+    /// What a chart's release is called.
+    pub release: String,
+    /// The namespace that is proposed unless the manifests name another one.
+    pub namespace: String,
+    /// The k3s of its cluster: a chart hears its version of Kubernetes, and the kinds that come with it.
+    pub k3s: K3s,
+    /// A chart's values.
+    pub parameters: BTreeMap<String, Value>,
+}
+
+impl Told {
+    /// By a new configuration of a project of this name.
+    pub fn new(project: &str) -> Self {
+        Self { release: project.to_owned(), namespace: project.to_owned(), ..Self::default() }
+    }
+}
+
+/// Reads a stack as it would be applied. `source` is what `[stack] source` would say, seen from `base`.
 ///
 /// # Errors
 /// HNY0630 to HNY0643, as a plan has them: what is no stack, cannot be read or rendered; HNY0630 for a stack with a
 /// `catalogue.toml`, which says these things itself.
-pub fn propose(
-    source: &str,
-    base: &Path,
-    release: &str,
-    namespace: &str,
-) -> Result<Proposal, Vec<Diagnostic>> {
+pub fn propose(source: &str, base: &Path, told: &Told) -> Result<Proposal, Vec<Diagnostic>> {
+    let (release, namespace) = (told.release.as_str(), told.namespace.as_str());
     if !source.starts_with("builtin:") && !path_of(base, source).exists() {
         let text = format!("there is no `{source}`");
         return Err(vec![
@@ -72,8 +88,13 @@ pub fn propose(
         let help = "name it as `source` under [stack]; `honey validate` says what is missing";
         return Err(vec![Diagnostic::error(codes::CATALOGUE_UNREADABLE, text).with_help(help)]);
     }
+    // As in a plan, something else stands where a parameter names a secret or an output.
+    let mut parameters = if catalogue.is_chart() { told.parameters.clone() } else { BTreeMap::new() };
+    hide(&mut parameters);
     let render = |namespace: &str| {
-        catalogue.clone().released(release, namespace).for_inspection().render(&BTreeMap::new())
+        of_cluster(catalogue.clone().released(release, namespace), &told.k3s)
+            .for_inspection()
+            .render(&parameters)
     };
     let objects = render(namespace)?;
     let main = namespace_of(&objects, namespace);
@@ -208,7 +229,7 @@ fn pull_secrets(object: &Value) -> Vec<(String, String)> {
 mod tests {
     use std::fs;
 
-    use super::{Proposal, propose};
+    use super::{Proposal, Told, propose};
 
     const MANIFESTS: &str = "\
 apiVersion: v1
@@ -248,7 +269,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
     fn proposal(manifests: &str) -> Proposal {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("all.yaml"), manifests).unwrap();
-        propose("all.yaml", folder.path(), "project", "told").unwrap()
+        propose("all.yaml", folder.path(), &Told::new("told")).unwrap()
     }
 
     /// A plan refuses singletons of which two may run.
@@ -386,7 +407,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("k8s")).unwrap();
         fs::write(folder.path().join("k8s/all.yaml"), MANIFESTS).unwrap();
-        let found = propose("k8s", folder.path(), "project", "told").unwrap();
+        let found = propose("k8s", folder.path(), &Told::new("told")).unwrap();
         assert_eq!((found.namespace.as_str(), found.release.as_deref()), ("shop", None));
         assert_eq!(found.singletons.iter().collect::<Vec<_>>(), ["celery-beat"]);
         assert_eq!(found.names, ["shop.example", "www.shop.example"]);
@@ -395,6 +416,9 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         assert_eq!(found.secrets.keys().collect::<Vec<_>>(), ["app", "whole"]);
         assert!(found.secrets["whole"].all && found.secrets["whole"].named.is_empty());
         assert!(!found.secrets["app"].all && found.secrets["app"].named.len() == 2);
-        assert_eq!(propose("builtin:honeydue", folder.path(), "x", "x").unwrap_err()[0].code, "HNY0630");
+        assert_eq!(
+            propose("builtin:honeydue", folder.path(), &Told::new("x")).unwrap_err()[0].code,
+            "HNY0630"
+        );
     }
 }
