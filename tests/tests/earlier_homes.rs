@@ -20,7 +20,7 @@ use honey_tests::{
     scene::Scene,
     team::key,
 };
-use object_store::{ObjectStore, ObjectStoreExt as _, path::Path as Place};
+use object_store::{ObjectStore, ObjectStoreExt as _, path::Path as ObjectPath};
 use serde_json::{Value, json};
 
 /// A real store.
@@ -81,8 +81,8 @@ impl Server {
                         if path.is_dir() {
                             folders.push(path);
                         } else {
-                            let place =
-                                Place::parse(path.strip_prefix(from).unwrap().to_str().unwrap()).unwrap();
+                            let place = ObjectPath::parse(path.strip_prefix(from).unwrap().to_str().unwrap())
+                                .unwrap();
                             objects.put(&place, fs::read(&path).unwrap().into()).await.unwrap();
                         }
                     }

@@ -17,11 +17,11 @@ use honey_tests::scene::lease;
 use tempfile::TempDir;
 
 /// The type of a record, and its data. Answers to questions for other types are empty.
-type Said = Option<(u8, &'static [u8])>;
+type DnsAnswer = Option<(u8, &'static [u8])>;
 
 /// A name server that says one thing, or nothing.
 #[derive(Clone, Default)]
-struct Names(Arc<Mutex<(Said, usize)>>);
+struct Names(Arc<Mutex<(DnsAnswer, usize)>>);
 
 impl Names {
     /// On an address of loopback that nobody else has.
@@ -49,7 +49,7 @@ impl Names {
         names
     }
 
-    fn say(&self, said: Said) {
+    fn say(&self, said: DnsAnswer) {
         self.0.lock().unwrap().0 = said;
     }
 
@@ -58,11 +58,11 @@ impl Names {
     }
 }
 
-const MAY_START: Said = Some((1, &[192, 0, 2, 2]));
-const FENCED: Said = Some((1, &[192, 0, 2, 1]));
+const MAY_START: DnsAnswer = Some((1, &[192, 0, 2, 2]));
+const FENCED: DnsAnswer = Some((1, &[192, 0, 2, 1]));
 /// What is left where addresses like these are kept back.
-const MAY_START_AS_TEXT: Said = Some((16, b"\x0fhoney=may-start"));
-const FENCED_AS_TEXT: Said = Some((16, b"\x0choney=fenced"));
+const MAY_START_AS_TEXT: DnsAnswer = Some((16, b"\x0fhoney=may-start"));
+const FENCED_AS_TEXT: DnsAnswer = Some((16, b"\x0choney=fenced"));
 
 /// A worker under a lease of four seconds, in a container whose settings name this server. Its log is the file `log`.
 fn container(folder: &Path, server: &str, worker: &str) -> Child {

@@ -74,9 +74,9 @@ fn findings(findings: Vec<Diagnostic>) -> String {
 }
 
 /// A file in a folder of its own.
-struct Place(tempfile::TempDir);
+struct TestFolder(tempfile::TempDir);
 
-impl Place {
+impl TestFolder {
     fn new() -> Self {
         Self(tempfile::tempdir().expect("a folder"))
     }
@@ -94,7 +94,7 @@ fn runtime() -> tokio::runtime::Runtime {
 
 #[test]
 fn configurations() {
-    let place = Place::new();
+    let place = TestFolder::new();
     place.put("lab_ed25519.pub", corpus::PUBLIC_KEY.as_bytes());
     place.put("id_ed25519.pub", corpus::PUBLIC_KEY.as_bytes());
     feed("honey.toml", 1, corpus::configurations(), |input| {
@@ -122,7 +122,7 @@ fn conformance_files() {
 
 #[test]
 fn lock_files() {
-    let place = Place::new();
+    let place = TestFolder::new();
     feed("honey.lock", 1, vec![corpus::LOCK.as_bytes().to_vec(), Vec::from("version = 1\n")], |input| {
         let path = place.put("honey.lock", input);
         honey_plugin_host::LockFile::read(&path).map(|_| ()).map_err(|error| fault(error.into()))
@@ -149,7 +149,7 @@ fn saved_plans() {
 
 #[test]
 fn journals() {
-    let (place, runtime) = (Place::new(), runtime());
+    let (place, runtime) = (TestFolder::new(), runtime());
     let (file, journal) = runtime.block_on(corpus::journal(place.0.path()));
     let store =
         honey_state::Store::local(place.0.path(), honey_state::Options::new("fuzz")).expect("a store");
@@ -161,7 +161,7 @@ fn journals() {
 
 #[test]
 fn state_files() {
-    let (place, runtime) = (Place::new(), runtime());
+    let (place, runtime) = (TestFolder::new(), runtime());
     let (file, state) = runtime.block_on(corpus::state(place.0.path()));
     let store =
         honey_state::Store::local(place.0.path(), honey_state::Options::new("fuzz")).expect("a store");

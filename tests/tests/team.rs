@@ -124,7 +124,7 @@ fn of_schedule(scene: &Scene, vendor: &str, group: &str, plural: &str) -> Option
 }
 
 /// What a pod of a vendor's cluster does when its time has come: it has what the cluster gives it, and nothing else.
-fn look_after(scene: &Scene, vendor: &str) -> Ran {
+fn maintain(scene: &Scene, vendor: &str) -> Ran {
     let secret = of_schedule(scene, vendor, "", "secrets").unwrap();
     let value = |key: &str| STANDARD.decode(secret["data"][key].as_str().unwrap()).unwrap();
     let job = of_schedule(scene, vendor, "batch", "cronjobs").unwrap();
@@ -163,17 +163,17 @@ fn clusters_look_after_their_standby_with_no_operator_at_work() {
     for instance in ["hetzner", "ovh"] {
         scene.honey(&["apply", "--provider", instance, "--yes"]).done();
     }
-    look_after(&scene, "hetzner").done();
+    maintain(&scene, "hetzner").done();
     assert_eq!(chat.messages(), [""; 0], "the standby can speak for itself");
-    look_after(&scene, "ovh").done();
-    look_after(&scene, "ovh").done();
+    maintain(&scene, "ovh").done();
+    maintain(&scene, "ovh").done();
     assert_eq!(chat.messages(), ["honeydue: `ovh` is ready to take over"]);
 
     // Nothing of it has to move with the active role.
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
     scene.honey(&["plan", "--detailed-exitcode"]).done();
-    look_after(&scene, "ovh").done();
-    look_after(&scene, "hetzner").done();
+    maintain(&scene, "ovh").done();
+    maintain(&scene, "hetzner").done();
     assert_eq!(chat.messages()[1..], ["honeydue: `hetzner` is ready to take over"]);
 
     scene.edit(schedule, "");

@@ -33,6 +33,6 @@ pub use plugins::{
     referenced, specification,
 };
 pub use scope::Scope;
-pub use state::{Opening, Place, state_folder};
+pub use state::{Opening, Storage, state_folder};
 pub use unfinished::unfinished;
 pub use wire::{App, base, ssh_options, wire};

@@ -16,7 +16,7 @@ use honey_state::{
 use crate::{WireError, secrets::sources};
 
 /// State, lock, journals and kept secrets of a project.
-pub struct Place {
+pub struct Storage {
     /// State, lock and journals.
     pub store: Store,
     /// Secrets.
@@ -57,7 +57,7 @@ impl Opening {
     /// # Errors
     /// HNY0714, HNY0716 and HNY0717 where a shared home or its keys cannot be used; HNY0717 where the state went from the
     /// folder to a home that is not named any more; where a folder cannot be made.
-    pub async fn place(self) -> Result<Place, WireError> {
+    pub async fn place(self) -> Result<Storage, WireError> {
         match self.shared().await? {
             None => {
                 let place = self.folder()?;
@@ -77,20 +77,20 @@ impl Opening {
     ///
     /// # Errors
     /// Where it cannot be made.
-    pub fn folder(self) -> Result<Place, WireError> {
+    pub fn folder(self) -> Result<Storage, WireError> {
         let folder = state_folder(&self.config, &self.base);
         let (sources, shown) = (self.sources()?, folder.display().to_string());
         let store = Store::local(&folder, self.options)?;
-        Ok(Place { store, vault: Vault::open(&folder.join("secrets"), sources)?, shown })
+        Ok(Storage { store, vault: Vault::open(&folder.join("secrets"), sources)?, shown })
     }
 
     /// A shared home that may not have been begun.
     ///
     /// # Errors
     /// Where the secrets are missing.
-    pub fn within(self, shared: &Shared, keys: Keys) -> Result<Place, WireError> {
+    pub fn within(self, shared: &Shared, keys: Keys) -> Result<Storage, WireError> {
         let vault = shared.vault(keys, self.sources()?);
-        Ok(Place { store: shared.store(self.options), vault, shown: shared.shown().to_owned() })
+        Ok(Storage { store: shared.store(self.options), vault, shown: shared.shown().to_owned() })
     }
 
     /// The shared home with the operators' keys; none where the state is a folder. Asks nobody yet.
@@ -131,7 +131,7 @@ impl Opening {
     }
 }
 
-impl Place {
+impl Storage {
     /// Renames a folder's state, so that nobody takes it for the one that counts. Its secrets are kept encrypted where
     /// they went, and go from here.
     ///

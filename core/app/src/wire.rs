@@ -22,7 +22,7 @@ use crate::{
     outside::Outside,
     scope::settle,
     secrets::sources,
-    state::{Opening, Place, state_folder},
+    state::{Opening, Storage, state_folder},
 };
 
 /// Everything that a verb works with.
@@ -71,7 +71,7 @@ pub async fn wire(loaded: Loaded, scope: Scope<'_>, options: Options) -> Result<
         programs: programs.clone(),
         options: settings,
     };
-    let Place { store, vault, .. } = opening.place().await?;
+    let Storage { store, vault, .. } = opening.place().await?;
     let store: Arc<dyn StateStore> = Arc::new(store);
     let store = match wrap_store {
         Some(wrap) => wrap(store),

@@ -3,7 +3,7 @@
 use std::path::{Component, Path};
 
 use honey_model::{Diagnostic, Source};
-use honey_yaml::Place;
+use honey_yaml::Position;
 
 use crate::UNREADABLE;
 
@@ -16,12 +16,12 @@ pub(crate) fn unreadable(summary: impl Into<String>) -> Diagnostic {
 
 /// A byte offset as a place for people.
 pub(crate) fn place(file: &str, text: &str, offset: usize, length: usize) -> Source {
-    source(file, Place::of(text, offset..offset + length))
+    source(file, Position::of(text, offset..offset + length))
 }
 
 /// A place in a file.
-pub(crate) fn source(file: &str, place: Place) -> Source {
-    let Place { offset, length, line, column } = place;
+pub(crate) fn source(file: &str, place: Position) -> Source {
+    let Position { offset, length, line, column } = place;
     Source { file: file.to_owned(), offset, length, line, column }
 }
 

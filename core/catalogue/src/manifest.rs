@@ -2,7 +2,7 @@
 //! each with what an object needs, or refused with its place.
 
 use honey_model::{Code, Diagnostic, kubernetes::says_secret, text::visible};
-use honey_yaml::{Document, Place};
+use honey_yaml::{Document, Position};
 use serde_json::Value;
 
 use crate::{
@@ -96,7 +96,7 @@ impl File<'_> {
     }
 
     /// A finding at a place of the rendered text, shown in the template where that tells.
-    fn at(&self, code: Code, place: Place, message: &str) -> Diagnostic {
+    fn at(&self, code: Code, place: Position, message: &str) -> Diagnostic {
         let text = self.rendered.lines().nth(place.line - 1).unwrap_or_default();
         let (summary, source) = match self.lines.line(place.line) {
             Some(line) => {
@@ -128,7 +128,7 @@ impl File<'_> {
     }
 
     /// The same place in the template; the whole line where its columns are others.
-    fn in_template(&self, place: Place, line: usize) -> honey_model::Source {
+    fn in_template(&self, place: Position, line: usize) -> honey_model::Source {
         if self.lines.same() {
             return source(self.shown, place);
         }
@@ -142,7 +142,7 @@ impl File<'_> {
             let indent = template.len() - template.trim_start().len();
             start + indent..start + indent + template.trim().len().max(1)
         };
-        source(self.shown, Place::of(self.template, range))
+        source(self.shown, Position::of(self.template, range))
     }
 }
 
@@ -153,15 +153,15 @@ mod tests {
     /// As a chart writes them: `PIN: {{ .Values.pin }}`.
     #[test]
     fn no_value_of_a_secret_stands_in_a_message() {
-        let told = |kind: &str, field: &str, value: &str| {
+        let reported = |kind: &str, field: &str, value: &str| {
             let text = format!(
                 "apiVersion: v1\nkind: {kind}\nmetadata: {{ name: app }}\n{field}:\n  PIN: {value}\n---\nkind: Secret\n"
             );
             read("chart", "", &text).remove(0).err().unwrap().summary
         };
-        assert!(told("ConfigMap", "data", "4711").contains("`PIN: 4711`"));
-        assert!(!told("Secret", "stringData", "4711").contains("4711"));
-        assert!(told("ConfigMap", "data", "*canary").contains("`canary`"));
-        assert!(!told("Secret", "stringData", "*canary").contains("canary"));
+        assert!(reported("ConfigMap", "data", "4711").contains("`PIN: 4711`"));
+        assert!(!reported("Secret", "stringData", "4711").contains("4711"));
+        assert!(reported("ConfigMap", "data", "*canary").contains("`canary`"));
+        assert!(!reported("Secret", "stringData", "*canary").contains("canary"));
     }
 }

@@ -57,7 +57,7 @@ pub(crate) enum Failure {
     /// Something outside.
     Fault(Exit, Box<Fault>),
     /// Everything was said already.
-    Shown(Exit),
+    Reported(Exit),
     /// Standard output or a file did not take what was written.
     Output(io::Error),
 }
@@ -99,7 +99,7 @@ impl Failure {
                 }
                 exit
             }
-            Self::Shown(exit) => exit,
+            Self::Reported(exit) => exit,
             // The reader of a pipe has seen enough: nothing is wrong.
             Self::Output(error) if error.kind() == io::ErrorKind::BrokenPipe => Exit::Done,
             Self::Output(error) => {

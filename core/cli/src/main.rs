@@ -58,7 +58,7 @@ fn main() -> ExitCode {
         Ok(Ok(exit)) => exit.into(),
         Ok(Err(failure)) => failure.report(&context.output).into(),
         Err(_) => {
-            panic::tell_unfinished(&context);
+            panic::report_unfinished(&context);
             failure::Exit::Failed.into()
         }
     }

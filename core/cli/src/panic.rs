@@ -22,7 +22,7 @@ pub(crate) fn install() {
 }
 
 /// After a command ended so: what it, or one before it, left unfinished.
-pub(crate) fn tell_unfinished(context: &Context) {
+pub(crate) fn report_unfinished(context: &Context) {
     // The same may fail again on the way, and is told already.
     set_hook(Box::new(|_| {}));
     if let Ok(Some((run, ending))) = catch_unwind(AssertUnwindSafe(|| wire::unfinished(context))) {

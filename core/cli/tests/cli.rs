@@ -18,9 +18,9 @@ use std::{
 };
 
 /// A folder of its own for each test, and no environment but what the test sets.
-struct Place(tempfile::TempDir);
+struct TestProject(tempfile::TempDir);
 
-impl Place {
+impl TestProject {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -144,7 +144,7 @@ const COMMANDS: [&[&str]; 77] = [
 
 #[test]
 fn every_command_has_help_with_examples() {
-    let place = Place::new();
+    let place = TestProject::new();
     for command in COMMANDS {
         let output = place.run(&[command, &["--help"]].concat());
         assert_eq!(output.status.code(), Some(0));
@@ -155,7 +155,7 @@ fn every_command_has_help_with_examples() {
 
 #[test]
 fn no_command_is_forgotten_in_the_help_tests() {
-    let help = stdout(&Place::new().run(&["--help"]));
+    let help = stdout(&TestProject::new().run(&["--help"]));
     let commands = help.split("Commands:").nth(1).unwrap().split("\n\n").next().unwrap();
     for line in commands.lines().filter(|line| !line.trim().is_empty()) {
         let name = line.split_whitespace().next().unwrap();
@@ -165,7 +165,7 @@ fn no_command_is_forgotten_in_the_help_tests() {
 
 #[test]
 fn help_says_what_the_option_says() {
-    let place = Place::new();
+    let place = TestProject::new();
     for command in [&[][..], &["plan"], &["node", "drain"]] {
         let asked = place.seen(&[&["help"], command].concat());
         assert_eq!(asked, place.seen(&[command, &["--help"]].concat()));
@@ -176,7 +176,7 @@ fn help_says_what_the_option_says() {
 
 #[test]
 fn version_names_the_formats() {
-    let place = Place::new();
+    let place = TestProject::new();
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!(place.seen(&["version"]), format!("exit 0\n--- stdout\nhoney {version}\n--- stderr\n"));
     assert_eq!(place.seen(&["--version"]), place.seen(&["version"]));
@@ -190,7 +190,7 @@ fn version_names_the_formats() {
 
 #[test]
 fn codes_are_explained() {
-    let place = Place::new();
+    let place = TestProject::new();
     insta::assert_snapshot!("explain-page", place.seen(&["explain", "hny0103"]));
     insta::assert_snapshot!("explain-unknown", place.seen(&["explain", "HNY9999"]));
     insta::assert_snapshot!("explain-plugin", place.seen(&["explain", "hetzner::limit"]));
@@ -203,7 +203,7 @@ fn codes_are_explained() {
 #[test]
 fn init_writes_what_honey_reads() {
     for provider in ["hetzner", "ovh", "generic-ssh"] {
-        let place = Place::new();
+        let place = TestProject::new();
         let output = place.run(&["init", "--provider", provider, "--name", "shop"]);
         insta::assert_snapshot!(format!("init-{provider}"), seen(&output));
         let written = std::fs::read_to_string(place.path().join("honey.toml")).unwrap();
@@ -217,7 +217,7 @@ fn init_writes_what_honey_reads() {
 
 #[test]
 fn init_never_overwrites() {
-    let place = Place::with("mine");
+    let place = TestProject::with("mine");
     insta::assert_snapshot!(place.seen(&["init"]));
     assert_eq!(std::fs::read_to_string(place.path().join("honey.toml")).unwrap(), "mine");
     let other = place.run(&["init", "--config", "other.toml", "--json"]);
@@ -250,7 +250,7 @@ fn wrong_configurations_are_explained_with_their_lines() {
     ];
     for (name, text) in cases {
         assert_ne!(text, GOOD);
-        let shown = Place::with(&text).seen(&["plan"]);
+        let shown = TestProject::with(&text).seen(&["plan"]);
         assert!(shown.starts_with("exit 2\n"), "{shown}");
         assert!(!shown.contains("4711"), "{shown}");
         insta::assert_snapshot!(format!("configuration-{name}"), shown);
@@ -259,7 +259,7 @@ fn wrong_configurations_are_explained_with_their_lines() {
 
 #[test]
 fn overrides_are_named_when_they_are_wrong() {
-    let place = Place::with(GOOD);
+    let place = TestProject::with(GOOD);
     let output = place.command(&["plan"]).env("HONEY_CLUSTER__SERVERS", "many").output().unwrap();
     insta::assert_snapshot!("configuration-environment", seen(&output));
     insta::assert_snapshot!("configuration-set", place.seen(&["plan", "--set", "cluster.servers=2"]));
@@ -270,7 +270,7 @@ fn overrides_are_named_when_they_are_wrong() {
 
 #[test]
 fn a_missing_configuration_says_what_to_do() {
-    let place = Place::new();
+    let place = TestProject::new();
     insta::assert_snapshot!("configuration-missing", place.seen(&["plan"]));
     let output = place.command(&["plan"]).env("HONEY_CONFIG", "elsewhere.toml").output().unwrap();
     assert!(seen(&output).contains("elsewhere.toml"));
@@ -281,7 +281,7 @@ const VALUES: &str = "version = 1\n[project]\nname = \"shop\"\n[values.a]\ninput
 
 #[test]
 fn a_value_that_changes_is_planned_and_so_is_what_refers_to_it() {
-    let place = Place::with(&format!("{VALUES}[values.b]\ninput = \"${{values.a}}\"\n"));
+    let place = TestProject::with(&format!("{VALUES}[values.b]\ninput = \"${{values.a}}\"\n"));
     let plan = |more: &[&str]| place.seen(&[&["plan", "--detailed-exitcode"], more].concat());
     let other = ["--set", "values.a.input=2"];
     assert!(place.run(&["apply", "--yes"]).status.success());
@@ -295,7 +295,7 @@ fn a_value_that_changes_is_planned_and_so_is_what_refers_to_it() {
 
 #[test]
 fn the_configuration_is_found_from_a_folder_below() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let below = place.path().join("deploy/scripts");
     std::fs::create_dir_all(&below).unwrap();
     let run = |arguments: &[&str]| place.command(arguments).current_dir(&below).output().unwrap();
@@ -315,7 +315,7 @@ fn the_configuration_is_found_from_a_folder_below() {
 
 #[test]
 fn what_a_command_prints_for_the_configuration_starts_from_its_folder() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let below = place.path().join("deploy");
     std::fs::create_dir_all(below.join("k8s")).unwrap();
     let manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n";
@@ -335,7 +335,7 @@ fn what_a_command_prints_for_the_configuration_starts_from_its_folder() {
 
 #[test]
 fn a_new_key_takes_the_place_of_no_other() {
-    let place = Place::new();
+    let place = TestProject::new();
     let key = || std::fs::read_to_string(place.path().join("honey-key.txt")).unwrap();
     assert!(place.run(&["state", "key"]).status.success());
     let first = key();
@@ -346,10 +346,11 @@ fn a_new_key_takes_the_place_of_no_other() {
 
 #[test]
 fn a_configuration_is_checked_without_a_state() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     assert_eq!(place.seen(&["validate"]), "exit 0\n--- stdout\nhoney.toml is valid\n--- stderr\n");
     assert!(!place.path().join(".honey").exists(), "a check leaves nothing behind");
-    let cycle = Place::with(&format!("{VALUES}after = [\"b\"]\n[values.b]\ninput = \"${{values.a}}\"\n"));
+    let cycle =
+        TestProject::with(&format!("{VALUES}after = [\"b\"]\n[values.b]\ninput = \"${{values.a}}\"\n"));
     let refused = cycle.run(&["validate", "--json"]);
     let json: serde_json::Value = serde_json::from_slice(&refused.stdout).unwrap();
     assert_eq!((refused.status.code(), json["diagnostics"][0]["code"].as_str()), (Some(2), Some("HNY0201")));
@@ -357,7 +358,7 @@ fn a_configuration_is_checked_without_a_state() {
 
 #[test]
 fn a_plan_is_saved_over_plans_alone() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let refused = place.seen(&["plan", "-o", "honey.toml"]);
     assert!(refused.starts_with("exit 2\n") && refused.contains("HNY0901"), "{refused}");
     assert_eq!(std::fs::read_to_string(place.path().join("honey.toml")).unwrap(), VALUES);
@@ -369,7 +370,7 @@ fn a_plan_is_saved_over_plans_alone() {
 
 #[test]
 fn a_file_that_cannot_be_written_is_named() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let refused = place.seen(&["plan", "-o", "missing/a.plan"]);
     assert!(refused.starts_with("exit 1\n") && refused.contains("missing/a.plan"), "{refused}");
     assert!(!place.path().join(".honey").exists(), "it is said before the plan is made");
@@ -377,7 +378,7 @@ fn a_file_that_cannot_be_written_is_named() {
 
 #[test]
 fn with_json_there_is_one_document_whatever_fails() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let document = |arguments: &[&str]| {
         let output = place.run(arguments);
         assert_eq!(output.status.code(), Some(1), "{}", seen(&output));
@@ -393,7 +394,7 @@ fn with_json_there_is_one_document_whatever_fails() {
 
 #[test]
 fn a_plan_that_explains_one_address_is_saved_too() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let explained = place.run(&["plan", "--why", "values/a", "-o", "a.plan", "--detailed-exitcode"]);
     assert_eq!(explained.status.code(), Some(3), "{}", seen(&explained));
     assert_eq!(place.run(&["apply", "a.plan"]).status.code(), Some(0));
@@ -401,7 +402,8 @@ fn a_plan_that_explains_one_address_is_saved_too() {
 
 #[test]
 fn a_saved_plan_has_its_profile_and_settings_beside_those_that_are_given_again() {
-    let place = Place::with(&format!("{VALUES}[values.b]\ninput = 1\n[profile.large.values.a]\ninput = 2\n"));
+    let place =
+        TestProject::with(&format!("{VALUES}[values.b]\ninput = 1\n[profile.large.values.a]\ninput = 2\n"));
     let run = |arguments: &[&str], profile: &str| {
         let output = place.command(arguments).env("HONEY_PROFILE", profile).output().unwrap();
         assert_eq!(output.status.code(), Some(0), "{}", seen(&output));
@@ -418,7 +420,7 @@ fn a_saved_plan_has_its_profile_and_settings_beside_those_that_are_given_again()
 /// In the wrong folder, or with a name that is misspelt.
 #[test]
 fn plugins_are_not_as_locked_where_no_configuration_names_any() {
-    let place = Place::new();
+    let place = TestProject::new();
     for arguments in [
         &["plugin", "lock", "--check"][..],
         &["plugin", "lock"],
@@ -434,7 +436,7 @@ fn plugins_are_not_as_locked_where_no_configuration_names_any() {
 /// As another program decrypts it.
 #[test]
 fn plugins_are_locked_by_a_configuration_from_a_pipe() {
-    let place = Place::new();
+    let place = TestProject::new();
     let mut command = place.command(&["plugin", "lock", "--config", "/dev/stdin"]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut honey = command.spawn().unwrap();
@@ -445,7 +447,7 @@ fn plugins_are_locked_by_a_configuration_from_a_pipe() {
 
 #[test]
 fn findings_are_a_document_with_json() {
-    let place = Place::with(&GOOD.replace("plugin = ", "plugn = "));
+    let place = TestProject::with(&GOOD.replace("plugin = ", "plugn = "));
     let output = place.run(&["plan", "--json"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(output.stderr.is_empty(), "{}", seen(&output));
@@ -457,7 +459,7 @@ fn findings_are_a_document_with_json() {
 #[test]
 fn a_missing_subcommand_is_a_finding_and_no_help_page() {
     for arguments in [["--json", "node"], ["node", "--json"]] {
-        let output = Place::new().run(&arguments);
+        let output = TestProject::new().run(&arguments);
         let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         let finding = &json["diagnostics"][0];
         assert_eq!((output.status.code(), finding["code"].as_str()), (Some(2), Some("HNY0908")));
@@ -468,7 +470,7 @@ fn a_missing_subcommand_is_a_finding_and_no_help_page() {
 
 #[test]
 fn colour_is_only_used_where_asked() {
-    let place = Place::with(&GOOD.replace("plugin = ", "plugn = "));
+    let place = TestProject::with(&GOOD.replace("plugin = ", "plugn = "));
     assert!(!place.seen(&["plan"]).contains('\u{1b}'));
     assert!(place.seen(&["plan", "--color", "always"]).contains('\u{1b}'));
 }
@@ -476,7 +478,7 @@ fn colour_is_only_used_where_asked() {
 #[test]
 fn a_line_of_any_length_is_shown_through_a_window() {
     let long = "x".repeat(100_000);
-    let place = Place::with(
+    let place = TestProject::with(
         &GOOD.replace("plugin = \"hetzner\"", &format!("plugin = \"hetzner\"\nmachines = [\"{long}\", 3]")),
     );
     let output = place.run(&["plan"]);
@@ -489,7 +491,7 @@ fn a_line_of_any_length_is_shown_through_a_window() {
 fn acknowledged_warnings_are_not_shown() {
     let values = "version = 1\n[project]\nname = \"shop\"\n[values.a]\ninput = 1\n";
     let run = |text: &str| {
-        let place = Place::with(text);
+        let place = TestProject::with(text);
         place.command(&["plan", "--json"]).env("HONEY_CLUSTER_SERVERS", "1").output().unwrap()
     };
     assert_eq!(
@@ -507,7 +509,7 @@ fn acknowledged_warnings_are_not_shown() {
 
 #[test]
 fn options_that_do_not_go_together_are_refused() {
-    let place = Place::new();
+    let place = TestProject::new();
     for arguments in [
         &["apply", "a.plan", "--provider", "x"][..],
         &["apply", "--resume", "--provider", "x"],
@@ -531,7 +533,7 @@ fn options_that_do_not_go_together_are_refused() {
 
 #[test]
 fn completions_and_manual_pages_are_generated() {
-    let place = Place::new();
+    let place = TestProject::new();
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let script = stdout(&place.run(&["completions", shell]));
         assert!(script.contains("cutover"), "{shell}");
@@ -544,7 +546,7 @@ fn completions_and_manual_pages_are_generated() {
 #[test]
 fn a_lab_leaves_alone_what_is_somebodys() {
     for (file, text) in [("honey.toml", VALUES), ("secrets/secret_key.txt", "mine")] {
-        let place = Place::new();
+        let place = TestProject::new();
         std::fs::create_dir(place.path().join("secrets")).unwrap();
         std::fs::write(place.path().join(file), text).unwrap();
         for more in [&[][..], &["--detach"]] {
@@ -558,7 +560,7 @@ fn a_lab_leaves_alone_what_is_somebodys() {
 
 #[test]
 fn a_lab_starts_answers_and_stops() {
-    let place = Place::new();
+    let place = TestProject::new();
     insta::assert_snapshot!("lab-none", place.seen(&["lab", "status"]));
     assert_eq!(place.run(&["lab", "down"]).status.code(), Some(0));
     let up = place.run(&["lab", "up", "--detach", "--seed", "3", "--time-scale", "0"]);
@@ -579,7 +581,7 @@ fn a_lab_starts_answers_and_stops() {
 /// As after a restart of the machine: the file of the lab is there, and somebody else at its port.
 #[test]
 fn what_took_the_port_of_a_lab_is_not_stopped() {
-    let place = Place::new();
+    let place = TestProject::new();
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let about = format!("{{\"control\": \"http://{}\", \"pid\": 1}}", listener.local_addr().unwrap());
     std::fs::create_dir(place.path().join("lab")).unwrap();
@@ -602,7 +604,7 @@ fn what_took_the_port_of_a_lab_is_not_stopped() {
 #[cfg(feature = "lab")]
 #[test]
 fn the_checks_of_a_plugin_answer_to_their_earlier_options() {
-    let place = Place::new();
+    let place = TestProject::new();
     let listed = place.seen(&["plugin", "test", "--checks"]);
     assert!(listed.starts_with("exit 0") && listed.contains("create-twice-makes-one"), "{listed}");
     assert_eq!(place.seen(&["plugin", "test", "--laws", "--law", "create-twice-makes-one"]), listed);

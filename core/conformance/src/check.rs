@@ -88,7 +88,7 @@ checks! {
     FaultsHaveTheirClass = "faults-have-their-class":
         "each refusal has the class that tells honey whether to wait, retry or stop",
         "take the class from the status (Client does), and from the vendor's code where that says more";
-    VendorWordsAreKept = "vendor-words-are-kept":
+    VendorMessagesAreKept = "vendor-words-are-kept":
         "a refusal keeps the vendor's own status, code and words",
         "read the vendor's error body in `Client::refusals`";
     StaysWithinLimits = "stays-within-limits":

@@ -207,8 +207,8 @@ pub(crate) fn kubelet(world: &World, number: usize, guards: Guards, all: &mut Ve
         after(&|cluster| cluster.running = true);
     }
     if !cluster.wanted && cluster.running && !cluster.ending {
-        let is_told = !world.left.is_schedule;
-        after(&|cluster| (cluster.running, cluster.ending) = (false, is_told));
+        let is_terminating = !world.left.is_schedule;
+        after(&|cluster| (cluster.running, cluster.ending) = (false, is_terminating));
     }
     if cluster.ending {
         after(&|cluster| cluster.ending = false);

@@ -348,7 +348,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn packages_that_a_wrong_clock_keeps_away_are_told_as_that() {
-        let told = async |clock_behind: i64| {
+        let reported = async |clock_behind: i64| {
             let world = World::default();
             let now = clock::now_seconds();
             let facts = Facts {
@@ -372,8 +372,8 @@ mod tests {
             let baseline = Baseline(Arc::new(Connections::new(&world.ports())));
             baseline.apply(&context(&["north", HOST, "node-1"]), &request).await.unwrap_err().code
         };
-        assert_eq!(told(7200).await, codes::CLOCK_OFF);
-        assert_eq!(told(0).await, codes::HOST_PACKAGES_FAILED);
+        assert_eq!(reported(7200).await, codes::CLOCK_OFF);
+        assert_eq!(reported(0).await, codes::HOST_PACKAGES_FAILED);
     }
 
     #[test]

@@ -147,19 +147,19 @@ mod tests {
             namespace: Some("shop".into()),
             name: "data".into(),
         };
-        let said = |pods: &[Value]| {
+        let described = |pods: &[Value]| {
             in_use(&claim, pods).map(|fault| {
                 assert!(!fault.class.retriable(), "{fault}");
                 (fault.message, fault.help.unwrap_or_default())
             })
         };
-        let (text, help) = said(&pods).unwrap();
+        let (text, help) = described(&pods).unwrap();
         assert!(text.ends_with("use it: db-1") && help.contains("to 0"), "{text}; {help}");
         // Nobody scales a Job that has done its work.
         pods.remove(0);
-        let (text, help) = said(&pods).unwrap();
+        let (text, help) = described(&pods).unwrap();
         assert!(text.ends_with("listed: backup-1") && help.contains("delete pod"), "{text}; {help}");
         pods.pop();
-        assert_eq!(said(&pods), None);
+        assert_eq!(described(&pods), None);
     }
 }

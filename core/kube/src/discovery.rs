@@ -14,14 +14,14 @@ use crate::{
 
 /// Where a kind stands in the API.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct ApiResource {
     root: String,
     plural: String,
     pub(crate) namespaced: bool,
     pub(crate) scalable: bool,
 }
 
-impl Place {
+impl ApiResource {
     /// The path of the whole list.
     pub(crate) fn list(&self, namespace: Option<&str>) -> String {
         match namespace.filter(|_| self.namespaced) {
@@ -45,7 +45,7 @@ pub(crate) fn segment(text: &str) -> impl Display {
 /// What each API version serves, as far as it was asked.
 #[derive(Default)]
 pub(crate) struct Discovery {
-    versions: Mutex<HashMap<String, HashMap<String, Place>>>,
+    versions: Mutex<HashMap<String, HashMap<String, ApiResource>>>,
 }
 
 impl Discovery {
@@ -57,7 +57,7 @@ impl Discovery {
         context: &CallContext,
         api_version: &str,
         kind: &str,
-    ) -> Result<Option<Place>, Fault> {
+    ) -> Result<Option<ApiResource>, Fault> {
         let mut versions = self.versions.lock().await;
         if let Some(place) = versions.get(api_version).and_then(|kinds| kinds.get(kind)) {
             return Ok(Some(place.clone()));
@@ -84,7 +84,7 @@ impl Discovery {
         context: &CallContext,
         api_version: &str,
         kind: &str,
-    ) -> Result<Option<Place>, Fault> {
+    ) -> Result<Option<ApiResource>, Fault> {
         let place = self.place(access, context, api_version, kind).await?;
         let Some((group, _)) = api_version.split_once('/').filter(|_| place.is_none()) else {
             return Ok(place);
@@ -108,7 +108,7 @@ impl Discovery {
         context: &CallContext,
         api_version: &str,
         kind: &str,
-    ) -> Result<Place, Fault> {
+    ) -> Result<ApiResource, Fault> {
         self.place(access, context, api_version, kind).await?.ok_or_else(|| {
             Fault::new(
                 FaultClass::NotFound,
@@ -120,7 +120,7 @@ impl Discovery {
     }
 }
 
-fn read(root: &str, listed: &Value) -> HashMap<String, Place> {
+fn read(root: &str, listed: &Value) -> HashMap<String, ApiResource> {
     let resources = listed["resources"].as_array().map(Vec::as_slice).unwrap_or_default();
     let names: Vec<&str> = resources.iter().filter_map(|resource| resource["name"].as_str()).collect();
     resources
@@ -131,7 +131,7 @@ fn read(root: &str, listed: &Value) -> HashMap<String, Place> {
                 return None;
             }
             let scale = format!("{plural}/scale");
-            let place = Place {
+            let place = ApiResource {
                 root: root.to_owned(),
                 plural: plural.to_owned(),
                 namespaced: resource["namespaced"].as_bool().unwrap_or(false),

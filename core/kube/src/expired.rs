@@ -60,10 +60,10 @@ mod tests {
             let time = format!("2026-01-01T00:{minute:02}:00Z");
             json!({ "involvedObject": involved, "reason": reason, "message": "m", "lastTimestamp": time })
         };
-        let gave_up = event("BackoffLimitExceeded", "migrate", 1);
+        let exhausted = event("BackoffLimitExceeded", "migrate", 1);
         let failed = Readiness::Failed { message: "BackoffLimitExceeded: m".to_owned() };
-        assert_eq!(ended(&[gave_up.clone(), event("Completed", "other", 2)], "migrate"), failed);
-        assert_eq!(ended(&[event("Completed", "migrate", 2), gave_up], "migrate"), Readiness::Ready);
+        assert_eq!(ended(&[exhausted.clone(), event("Completed", "other", 2)], "migrate"), failed);
+        assert_eq!(ended(&[event("Completed", "migrate", 2), exhausted], "migrate"), Readiness::Ready);
         assert_eq!(ended(&[event("SuccessfulCreate", "migrate", 3)], "migrate"), Readiness::Ready);
     }
 }

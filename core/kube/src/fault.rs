@@ -312,8 +312,8 @@ fn cannot_change(cause: &str) -> bool {
     ];
     // What it quotes is the object's: a volume may be called `immutable_assets`.
     let unescaped = cause.replace(r"\\", "").replace(r#"\""#, "");
-    let own_words: String = unescaped.split('"').step_by(2).collect();
-    SENTENCES.iter().any(|sentence| own_words.contains(sentence))
+    let unquoted: String = unescaped.split('"').step_by(2).collect();
+    SENTENCES.iter().any(|sentence| unquoted.contains(sentence))
 }
 
 /// Who owns the fields of a conflict; none for any other refusal.

@@ -110,10 +110,10 @@ fn without(
     wanted: &Value,
     ours: Option<Ours<'_>>,
     noted: &Value,
-    gives_up: impl Fn(&Value) -> bool,
+    releases: impl Fn(&Value) -> bool,
 ) -> Option<Value> {
     let owners = object["metadata"]["managedFields"].as_array()?;
-    let (tools, others): (Vec<&Value>, Vec<&Value>) = owners.iter().partition(|owner| gives_up(owner));
+    let (tools, others): (Vec<&Value>, Vec<&Value>) = owners.iter().partition(|owner| releases(owner));
     let kept: Vec<&Value> = others.into_iter().map(|owner| &owner["fieldsV1"]).chain([noted]).collect();
     let mut left = object.clone();
     // The paths of another version may lead elsewhere.

@@ -31,7 +31,7 @@ pub(crate) fn again_and_again(
     while listens.load(Ordering::Relaxed) {
         let answer = servers().into_iter().find_map(|server| {
             let asked = now().ok()?;
-            Some((asked, said(server, name)?))
+            Some((asked, query_server(server, name)?))
         });
         if let Some((asked, says)) = answer {
             heard(asked, says);
@@ -49,7 +49,7 @@ fn servers() -> Vec<SocketAddr> {
 }
 
 /// By the records of any type: a filter on the way may keep those of another one back.
-fn said(server: SocketAddr, name: &str) -> Option<Says> {
+fn query_server(server: SocketAddr, name: &str) -> Option<Says> {
     Wording::ALL.into_iter().filter_map(|wording| one(server, name, wording).ok().flatten()).max()
 }
 

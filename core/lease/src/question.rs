@@ -46,11 +46,11 @@ impl Question {
         if !is_answer || !echo.eq_ignore_ascii_case(question) {
             return None;
         }
-        let is_said = |says: &Says| {
+        let is_answered = |says: &Says| {
             let data = self.wording.data(*says);
             answers.windows(data.len()).any(|bytes| bytes == data)
         };
-        [Says::Fenced, Says::MayStart].into_iter().find(is_said)
+        [Says::Fenced, Says::MayStart].into_iter().find(is_answered)
     }
 }
 

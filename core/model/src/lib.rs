@@ -37,7 +37,7 @@ pub use fault::{Fault, FaultClass, VendorError};
 pub use image::ImageReference;
 pub use known_secret::{Held, KnownSecret, Origin};
 pub use observed::{Found, Observation, Observed, Ownership};
-pub use offer::{Choice, MachineCost, MachinePrice, Needs, NoPrice, Offer, Place, Price, Size};
+pub use offer::{Availability, Choice, MachineCost, MachinePrice, Needs, NoPrice, Offer, Price, Size};
 pub use resource::{Lifecycle, Resource};
 pub use revision::{RecordedObject, RecordedStack, Revision};
 pub use schema::{Field, KindSchema, MACHINE, SizeFields};

@@ -52,12 +52,12 @@ pub struct Size {
     /// `amd64`, `arm64`: as in the platforms of images.
     pub architecture: String,
     /// Where it is sold, in the vendor's order.
-    pub places: Vec<Place>,
+    pub places: Vec<Availability>,
 }
 
 /// A region as one size has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct Availability {
     /// As the vendor calls it; empty where machines have none.
     pub region: String,
     /// Whether it can be ordered there now.
@@ -160,7 +160,7 @@ impl Needs {
 
 /// The size where it costs least; of several places the vendor's first.
 fn best(size: &Size, region: Option<&str>) -> Option<Offer> {
-    let there = |place: &&Place| place.available && region.is_none_or(|region| place.region == region);
+    let there = |place: &&Availability| place.available && region.is_none_or(|region| place.region == region);
     let place = size.places.iter().filter(there).min_by_key(|place| {
         let price = place.price.as_ref().map(|price| price.amount_micros);
         (price.is_none(), price)
@@ -246,7 +246,7 @@ mod tests {
     }
 
     fn size(name: &str, cpus: u32, gib: u64, architecture: &str, places: &[(&str, bool, u64)]) -> Size {
-        let place = |(region, available, amount): &(&str, bool, u64)| Place {
+        let place = |(region, available, amount): &(&str, bool, u64)| Availability {
             region: (*region).into(),
             available: *available,
             price: (*amount > 0).then(|| price(*amount)),

@@ -116,7 +116,7 @@ impl Driver for Plugin {
     }
 
     fn begin_observation(&self) {
-        self.core.cache.lock().unwrap_or_else(PoisonError::into_inner).forget_seen();
+        self.core.cache.lock().unwrap_or_else(PoisonError::into_inner).forget_observed();
     }
 
     async fn check(&self, kind: &str, desired: &Value) -> Result<Checked, Fault> {

@@ -1,7 +1,7 @@
 //! A plugin's optional abilities: exports that are there or not.
 
 use async_trait::async_trait;
-use honey_model::{Fault, Place, Size, text::visible};
+use honey_model::{Availability, Fault, Size, text::visible};
 use honey_plugin_pack::Manifest;
 use honey_ports::{
     CallContext,
@@ -131,7 +131,7 @@ const MOST_SIZES: usize = 2_000;
 const MOST_PLACES: usize = 200;
 
 fn size(given: exports::sizes::Size) -> Size {
-    let place = |place: exports::sizes::Place| Place {
+    let place = |place: exports::sizes::Place| Availability {
         region: visible(&place.region, 80),
         available: place.available,
         price: place.price.map(|price| Price {

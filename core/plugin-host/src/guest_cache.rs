@@ -27,7 +27,7 @@ pub(crate) struct Cache {
 impl Cache {
     /// Nothing is kept any more; whoever waits looks for itself.
     pub(crate) fn clear(&mut self) {
-        self.forget_seen();
+        self.forget_observed();
         self.kept.clear();
         for waiting in self.expected.drain().map(|(_, waiting)| waiting) {
             waiting.notify_waiters();
@@ -35,7 +35,7 @@ impl Cache {
     }
 
     /// What was seen at the vendor may not be so any more.
-    pub(crate) fn forget_seen(&mut self) {
+    pub(crate) fn forget_observed(&mut self) {
         self.age += 1;
         for key in self.seen.drain() {
             self.kept.remove(&key);
@@ -102,7 +102,7 @@ mod tests {
         cache.keep("zone", vec![1]);
         share(&mut cache, "records");
         let before = cache.age;
-        cache.forget_seen();
+        cache.forget_observed();
         assert!(cache.kept.contains_key("zone") && !cache.kept.contains_key("records"));
         assert_ne!(cache.age, before, "a call that began before shares nothing any more");
     }

@@ -13,9 +13,9 @@ pub fn most(autoscaler: &Value) -> Option<u64> {
     /// What KEDA takes where its object does not say it.
     const OF_KEDA: u64 = 100;
     let is_of_keda = || group_of(autoscaler["apiVersion"].as_str().unwrap_or_default()) == "keda.sh";
-    let said =
+    let declared =
         ["maxReplicas", "maxReplicaCount"].iter().find_map(|field| autoscaler["spec"][*field].as_u64());
-    said.or_else(|| is_of_keda().then_some(OF_KEDA))
+    declared.or_else(|| is_of_keda().then_some(OF_KEDA))
 }
 
 /// Whether an autoscaler's target is this object.

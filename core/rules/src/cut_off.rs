@@ -121,7 +121,7 @@ fn scraped<'a>(objects: &[&'a Value]) -> impl Iterator<Item = Call<'a>> {
             None => Pods::default(),
         };
         let caller = scrape.by.map(title);
-        Some(Call { caller, from, to: scrape.to, port: scrape.port, needed_by: scrape.said_by })
+        Some(Call { caller, from, to: scrape.to, port: scrape.port, needed_by: scrape.declared_by })
     })
 }
 

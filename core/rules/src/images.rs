@@ -14,7 +14,7 @@ pub const CONTAINERS: &[&str] = &["initContainers", "containers", "ephemeralCont
 
 /// One image in an object.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Place {
+pub struct ImageField {
     /// JSON pointer to the text.
     pub(crate) pointer: String,
     /// The same place in another version of the object: list items by their name.
@@ -27,7 +27,7 @@ pub struct Place {
     pub in_parts: bool,
 }
 
-impl Place {
+impl ImageField {
     /// The name of the container whose image it is.
     pub fn container(&self) -> Option<&str> {
         let (before, name) = self.key.strip_suffix("].image")?.rsplit_once('[')?;
@@ -36,7 +36,7 @@ impl Place {
 }
 
 /// Every image of an object, in the order in which they stand there.
-pub fn places(object: &Value) -> Vec<Place> {
+pub fn places(object: &Value) -> Vec<ImageField> {
     let mut found = Vec::new();
     let group = group_of(object["apiVersion"].as_str().unwrap_or_default());
     let kind = object["kind"].as_str().unwrap_or_default();
@@ -54,7 +54,7 @@ pub fn places(object: &Value) -> Vec<Place> {
 }
 
 /// Puts another image in a place.
-pub fn put(object: &mut Value, place: &Place, image: &str) {
+pub fn put(object: &mut Value, place: &ImageField, image: &str) {
     if let Some(text) = object.pointer_mut(&place.pointer) {
         *text = Value::String(image.to_owned());
     }
@@ -71,7 +71,7 @@ pub fn meant(text: &str) -> String {
 }
 
 /// `Deployment/api containers[api].image`, safe to show.
-pub fn shown(object: &Value, place: &Place) -> String {
+pub fn shown(object: &Value, place: &ImageField) -> String {
     let name = object["metadata"]["name"].as_str().unwrap_or("?");
     let kind = object["kind"].as_str().unwrap_or("?");
     // Where a pod's fields stand is known to whoever reads this.
@@ -107,7 +107,7 @@ fn pod_specification(group: &str, kind: &str) -> Option<&'static [&'static str]>
     }
 }
 
-fn pod_images(object: &Value, path: &[&str], found: &mut Vec<Place>) {
+fn pod_images(object: &Value, path: &[&str], found: &mut Vec<ImageField>) {
     let at = path.iter().fold(At::default(), |at, name| at.field(name));
     let Some(pod) = object.pointer(&at.pointer) else { return };
     for list in CONTAINERS {
@@ -123,7 +123,7 @@ fn pod_images(object: &Value, path: &[&str], found: &mut Vec<Place>) {
 }
 
 /// Looks through an object of a kind that nobody told us about.
-fn guess(value: &Value, name: &str, at: &At, found: &mut Vec<Place>) {
+fn guess(value: &Value, name: &str, at: &At, found: &mut Vec<ImageField>) {
     match value {
         Value::String(_) if name == "image" => text(value, at, false, found),
         Value::Object(fields) => {
@@ -145,7 +145,7 @@ fn guess(value: &Value, name: &str, at: &At, found: &mut Vec<Place>) {
     }
 }
 
-fn text(value: &Value, at: &At, certain: bool, found: &mut Vec<Place>) {
+fn text(value: &Value, at: &At, certain: bool, found: &mut Vec<ImageField>) {
     let Some(text) = value.as_str().filter(|text| !text.is_empty()) else { return };
     if certain || ImageReference::parse(text).is_ok() {
         found.push(at.place(text.to_owned(), certain, false));
@@ -153,7 +153,7 @@ fn text(value: &Value, at: &At, certain: bool, found: &mut Vec<Place>) {
 }
 
 /// `{repository, tag}`: can be named, not pinned.
-fn parts(value: &Value, at: &At, found: &mut Vec<Place>) {
+fn parts(value: &Value, at: &At, found: &mut Vec<ImageField>) {
     let part = |name: &str| value[name].as_str().filter(|text| !text.is_empty());
     let Some(repository) = part("repository") else { return };
     let pinned = ["digest", "sha"].iter().any(|name| part(name).is_some());
@@ -190,8 +190,8 @@ impl At {
         Self { pointer: format!("{}/{index}", self.pointer), key: format!("{}[{name}]", self.key) }
     }
 
-    fn place(&self, text: String, certain: bool, in_parts: bool) -> Place {
-        Place { pointer: self.pointer.clone(), key: self.key.clone(), certain, text, in_parts }
+    fn place(&self, text: String, certain: bool, in_parts: bool) -> ImageField {
+        ImageField { pointer: self.pointer.clone(), key: self.key.clone(), certain, text, in_parts }
     }
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct Scrape<'a> {
     /// The name or number of the port.
     pub(crate) port: Value,
     /// What says so, for people.
-    pub(crate) said_by: String,
+    pub(crate) declared_by: String,
 }
 
 /// All that the objects of a stack have scraped.
@@ -51,8 +51,10 @@ fn annotated<'a>(objects: &[&'a Value], object: &'a Value) -> Vec<Scrape<'a>> {
         return Vec::new();
     };
     let pods = if is_service { workloads(objects, object) } else { vec![object] };
-    let said_by = format!("`prometheus.io/scrape` of {}", title(object));
-    pods.into_iter().map(|to| Scrape { by: None, to, port: json!(port), said_by: said_by.clone() }).collect()
+    let declared_by = format!("`prometheus.io/scrape` of {}", title(object));
+    pods.into_iter()
+        .map(|to| Scrape { by: None, to, port: json!(port), declared_by: declared_by.clone() })
+        .collect()
 }
 
 /// The Services that a monitor selects, in its own namespace where it names no other.
@@ -74,7 +76,7 @@ fn monitored<'a>(objects: &[&'a Value], monitor: &Value) -> Vec<Scrape<'a>> {
             let named = &endpoint["targetPort"];
             let port = if named.is_null() { target(service, &endpoint["port"]) } else { Some(named) };
             let Some(port) = port else { continue };
-            let scrape = |to| Scrape { by: None, to, port: port.clone(), said_by: title(monitor) };
+            let scrape = |to| Scrape { by: None, to, port: port.clone(), declared_by: title(monitor) };
             found.extend(workloads(objects, service).into_iter().map(scrape));
         }
     }
@@ -91,7 +93,7 @@ fn configured<'a>(objects: &[&'a Value], map: &Value) -> Vec<Scrape<'a>> {
         let Some(by) = objects.iter().copied().find(|one| mounts(one, map)) else { continue };
         for job in list(&settings.value["scrape_configs"]) {
             let asked = by_name(objects, by, job).into_iter().chain(discovered(objects, job));
-            found.extend(asked.map(|(to, port)| Scrape { by: Some(by), to, port, said_by: title(map) }));
+            found.extend(asked.map(|(to, port)| Scrape { by: Some(by), to, port, declared_by: title(map) }));
         }
     }
     found

@@ -350,8 +350,8 @@ mod tests {
 
     #[test]
     fn no_pod_goes_without_a_grace_period() {
-        for (said, wanted) in [(0, 1), (5, 5)] {
-            let template = json!({"spec": {"terminationGracePeriodSeconds": said}});
+        for (declared, wanted) in [(0, 1), (5, 5)] {
+            let template = json!({"spec": {"terminationGracePeriodSeconds": declared}});
             for (kind, spec, place) in [
                 ("Deployment", json!({"template": template}), "/spec/template"),
                 ("StatefulSet", json!({"template": template}), "/spec/template"),
@@ -373,8 +373,8 @@ mod tests {
     #[test]
     fn one_replica_is_said_where_the_manifest_says_no_number() {
         for kind in ["Deployment", "StatefulSet"] {
-            for (said, wanted) in [(Value::Null, 1), (json!(0), 0)] {
-                let mut object = marked(kind, json!({"replicas": said, "template": {"spec": {}}}));
+            for (declared, wanted) in [(Value::Null, 1), (json!(0), 0)] {
+                let mut object = marked(kind, json!({"replicas": declared, "template": {"spec": {}}}));
                 never_two(&mut object, RELEASE);
                 assert_eq!(object["spec"]["replicas"], wanted, "{kind}");
             }

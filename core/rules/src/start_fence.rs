@@ -87,9 +87,9 @@ mod tests {
         let mut object = plain.clone();
         assert!(put(&mut object, "n", unknown).is_err());
         assert_eq!(object, plain);
-        let told = ImageCommand { entrypoint: vec!["/a".to_owned()], cmd: vec!["run".to_owned()] };
-        put(&mut object, "n", |_| Ok(told.clone())).unwrap();
-        assert_eq!(remembered(&object, "r.io/a@sha256:1"), Some(told));
+        let from_registry = ImageCommand { entrypoint: vec!["/a".to_owned()], cmd: vec!["run".to_owned()] };
+        put(&mut object, "n", |_| Ok(from_registry.clone())).unwrap();
+        assert_eq!(remembered(&object, "r.io/a@sha256:1"), Some(from_registry));
         assert_eq!(remembered(&object, "r.io/a@sha256:2"), None);
     }
 }

@@ -39,7 +39,7 @@ enum State {
     Wanted,
     Open(Box<Shell>),
     /// It did not answer as it should.
-    GivenUp,
+    Abandoned,
 }
 
 struct Shell {
@@ -60,8 +60,8 @@ impl KeptShell {
         let mut state = self.0.try_lock().ok()?;
         let kept = match std::mem::replace(&mut *state, State::Wanted) {
             State::New => return None,
-            State::GivenUp => {
-                *state = State::GivenUp;
+            State::Abandoned => {
+                *state = State::Abandoned;
                 return None;
             }
             State::Wanted => Shell::open(session, command).await.map(Box::new),
@@ -72,7 +72,7 @@ impl KeptShell {
             None => None,
         };
         let Some((answer, shell)) = answered else {
-            *state = State::GivenUp;
+            *state = State::Abandoned;
             return None;
         };
         *state = State::Open(shell);

@@ -15,7 +15,7 @@ mod kept;
 pub mod keys;
 pub mod lock;
 mod options;
-mod place;
+mod process_identity;
 mod program;
 mod random;
 mod revisions;

@@ -29,7 +29,7 @@ use crate::{
     durable::{blocking, failed},
     fault::fault_of,
     options::Options,
-    place::Place,
+    process_identity::ProcessIdentity,
 };
 
 /// Others may take or give back the lock meanwhile; so many times in a row they do not.
@@ -54,7 +54,7 @@ struct Held {
     #[serde(flatten)]
     about: LockHolder,
     #[serde(default)]
-    place: Place,
+    place: ProcessIdentity,
 }
 
 /// What the object holds.
@@ -103,7 +103,7 @@ fn parse(bytes: &[u8], modified: u64) -> Written {
             since_ms: modified,
             heartbeat_ms: modified,
         },
-        place: Place::default(),
+        place: ProcessIdentity::default(),
     };
     Written { number: 0, holder: Some(serde_json::from_slice(bytes).unwrap_or_else(|_| unreadable())) }
 }
@@ -241,7 +241,7 @@ impl LeaseStore {
                 heartbeat_ms: now,
             };
             let number = seen.as_ref().map_or(0, |seen| seen.written.number) + 1;
-            let next = Held { about, place: Place::of(self.options.pid) };
+            let next = Held { about, place: ProcessIdentity::of(self.options.pid) };
             if self.swap(seen.as_ref(), &Written { number, holder: Some(next.clone()) }).await? {
                 if let (Some(held), Some(why)) = (held, gone) {
                     let (who, command) = (&held.about.who, &held.about.command);

@@ -15,7 +15,7 @@ use object_store::{
     PutMultipartOptions, PutOptions, PutPayload, PutResult, Result as Stored,
     local::LocalFileSystem,
     memory::InMemory,
-    path::Path as Place,
+    path::Path as ObjectPath,
     throttle::{ThrottleConfig, ThrottledStore},
 };
 use serde_json::json;
@@ -63,7 +63,7 @@ async fn a_state_with_an_unfinished_run_stays_and_nobody_can_begin_anew_beside_i
 async fn a_home_of_a_newer_format_is_neither_used_nor_begun_anew() {
     let objects = Arc::new(InMemory::new());
     let mark = PutPayload::from(br#"{"format":2}"#.to_vec());
-    objects.put_opts(&Place::from("home.json"), mark, PutOptions::default()).await.unwrap();
+    objects.put_opts(&ObjectPath::from("home.json"), mark, PutOptions::default()).await.unwrap();
     let home = Shared::on(objects, "memory");
     assert_eq!(home.begin().await.unwrap_err().code, "HNY0701");
     assert_eq!(home.check().await.unwrap_err().code, "HNY0701", "its mark is as it was");
@@ -183,7 +183,7 @@ impl fmt::Display for Careless {
 
 #[async_trait::async_trait]
 impl ObjectStore for Careless {
-    async fn put_opts(&self, at: &Place, payload: PutPayload, options: PutOptions) -> Stored<PutResult> {
+    async fn put_opts(&self, at: &ObjectPath, payload: PutPayload, options: PutOptions) -> Stored<PutResult> {
         let is_there = self.all.get_opts(at, GetOptions::default()).await.is_ok();
         let mode = (self.takes_for)(options.mode, is_there);
         self.all.put_opts(at, payload, PutOptions::from(mode)).await
@@ -191,29 +191,32 @@ impl ObjectStore for Careless {
 
     async fn put_multipart_opts(
         &self,
-        at: &Place,
+        at: &ObjectPath,
         options: PutMultipartOptions,
     ) -> Stored<Box<dyn MultipartUpload>> {
         self.all.put_multipart_opts(at, options).await
     }
 
-    async fn get_opts(&self, at: &Place, options: GetOptions) -> Stored<GetResult> {
+    async fn get_opts(&self, at: &ObjectPath, options: GetOptions) -> Stored<GetResult> {
         self.all.get_opts(at, options).await
     }
 
-    fn delete_stream(&self, all: BoxStream<'static, Stored<Place>>) -> BoxStream<'static, Stored<Place>> {
+    fn delete_stream(
+        &self,
+        all: BoxStream<'static, Stored<ObjectPath>>,
+    ) -> BoxStream<'static, Stored<ObjectPath>> {
         self.all.delete_stream(all)
     }
 
-    fn list(&self, below: Option<&Place>) -> BoxStream<'static, Stored<ObjectMeta>> {
+    fn list(&self, below: Option<&ObjectPath>) -> BoxStream<'static, Stored<ObjectMeta>> {
         self.all.list(below)
     }
 
-    async fn list_with_delimiter(&self, below: Option<&Place>) -> Stored<ListResult> {
+    async fn list_with_delimiter(&self, below: Option<&ObjectPath>) -> Stored<ListResult> {
         self.all.list_with_delimiter(below).await
     }
 
-    async fn copy_opts(&self, from: &Place, to: &Place, options: CopyOptions) -> Stored<()> {
+    async fn copy_opts(&self, from: &ObjectPath, to: &ObjectPath, options: CopyOptions) -> Stored<()> {
         self.all.copy_opts(from, to, options).await
     }
 }

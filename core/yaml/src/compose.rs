@@ -7,7 +7,7 @@ use libyaml_safer::{
 };
 
 use crate::{
-    Error, Place,
+    Error, Position,
     tree::{Kind, Node, NodeId, Tree},
 };
 
@@ -61,7 +61,7 @@ impl<'t> Composer<'t> {
     fn node(&mut self, event: Event, depth: usize) -> Result<NodeId, Error> {
         let (start, end) = (self.offset(event.start_mark.index), self.offset(event.end_mark.index));
         // Only for what is wrong: it counts the lines of all that stands before.
-        let place = |text: &str| Place::of(text, start..end);
+        let place = |text: &str| Position::of(text, start..end);
         if depth > DEPTH_LIMIT {
             return Err(Error::new(format!("nested more than {DEPTH_LIMIT} deep"), place(self.text)));
         }
@@ -130,8 +130,8 @@ impl<'t> Composer<'t> {
         self.base.saturating_add(index).min(self.text.len())
     }
 
-    fn place(&self, start: &libyaml_safer::Mark, end: &libyaml_safer::Mark) -> Place {
-        Place::of(self.text, self.offset(start.index)..self.offset(end.index))
+    fn place(&self, start: &libyaml_safer::Mark, end: &libyaml_safer::Mark) -> Position {
+        Position::of(self.text, self.offset(start.index)..self.offset(end.index))
     }
 
     fn unexpected(&self, event: &Event) -> Error {
@@ -145,6 +145,6 @@ impl<'t> Composer<'t> {
             Some(context) => format!("{}, {context}", error.problem()),
             None => error.problem().to_owned(),
         };
-        Error::new(message, Place::of(self.text, at..at + 1))
+        Error::new(message, Position::of(self.text, at..at + 1))
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{Place, tree::Tree};
+use crate::{Position, tree::Tree};
 
 /// A document of a text.
 #[derive(Clone, Debug)]
@@ -10,7 +10,7 @@ pub struct Document<'t> {
     /// What it says.
     pub value: Value,
     /// Where it begins.
-    pub place: Place,
+    pub place: Position,
     /// Its nodes; none where it is JSON.
     pub(crate) tree: Option<Tree<'t>>,
 }
@@ -18,7 +18,7 @@ pub struct Document<'t> {
 impl Document<'_> {
     /// Where the value at a path stands: keys, and numbers of items. The nearest above it that has a
     /// place where it has none of its own, as in what a merge key brought along.
-    pub fn at(&self, path: &[impl AsRef<str>]) -> Place {
+    pub fn at(&self, path: &[impl AsRef<str>]) -> Position {
         let Some(tree) = &self.tree else { return self.place };
         let mut node = tree.root();
         for step in path {

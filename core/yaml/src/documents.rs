@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use crate::{Error, Place, compose::Composer, document::Document, expand::Twice, guard, json, tree::Tree};
+use crate::{Error, Position, compose::Composer, document::Document, expand::Twice, guard, json, tree::Tree};
 
 const MARK: char = '\u{feff}';
 
@@ -81,7 +81,7 @@ fn compose<'t>(text: &'t str, base: usize, part: &str) -> Result<Option<Tree<'t>
     let ended = if content.ends_with('\n') { content.to_owned() } else { format!("{content}\n") };
     if let Some((range, message, help)) = untakeable(&ended) {
         return Err(
-            Error::new(message, Place::of(text, base + range.start..base + range.end)).with_help(help)
+            Error::new(message, Position::of(text, base + range.start..base + range.end)).with_help(help)
         );
     }
     Composer::new(text, base, ended).first()
@@ -138,7 +138,7 @@ fn parts(text: &str, from: usize) -> Vec<Result<(usize, &str), Error>> {
             begin = next;
             let rest = rest.trim();
             if !rest.is_empty() && !rest.starts_with('#') {
-                let place = Place::of(text, at..at + line.trim_end().len());
+                let place = Position::of(text, at..at + line.trim_end().len());
                 found.push(Err(Error::new("more than a comment behind `---`", place)
                     .about(rest)
                     .with_help("write it on the next line: kubectl refuses it here")));

@@ -1,8 +1,8 @@
 //! What is wrong with a text, and where.
 
-/// A place in a text.
+/// A position in a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct Position {
     /// Bytes from the beginning of the text.
     pub offset: usize,
     /// Bytes, at least 1.
@@ -13,7 +13,7 @@ pub struct Place {
     pub column: usize,
 }
 
-impl Place {
+impl Position {
     /// The place of some bytes; where the range lies outside of the text, its nearest end.
     pub fn of(text: &str, range: std::ops::Range<usize>) -> Self {
         Self::behind(text, (0, 0), range)
@@ -54,13 +54,13 @@ pub struct Error {
     /// What to do about it, where there is something to say.
     pub help: Option<&'static str>,
     /// Where it is.
-    pub place: Place,
+    pub place: Position,
     /// Where what it clashes with stands: the first of two equal keys.
-    pub first: Option<Place>,
+    pub first: Option<Position>,
 }
 
 impl Error {
-    pub(crate) fn new(message: impl Into<String>, place: Place) -> Self {
+    pub(crate) fn new(message: impl Into<String>, place: Position) -> Self {
         Self { message: message.into(), subject: None, help: None, place, first: None }
     }
 

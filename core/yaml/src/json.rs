@@ -8,7 +8,7 @@ use serde::{
 };
 use serde_json::{Map, Number, Value};
 
-use crate::{Error, Place, document::Document, number};
+use crate::{Error, Position, document::Document, number};
 
 /// JSON as the API gets it; a key that stands twice is an error.
 struct Strict(Value);
@@ -84,7 +84,7 @@ pub(crate) fn documents(text: &str, from: usize) -> Vec<Result<Document<'_>, Err
             None => return found,
             Some(Ok(Strict(Value::Null))) => {}
             Some(Ok(Strict(value))) => {
-                let place = Place::of(text, begin..begin + 1);
+                let place = Position::of(text, begin..begin + 1);
                 found.push(Ok(Document { value, place, tree: None }));
             }
             Some(Err(error)) => {
@@ -102,6 +102,6 @@ fn broken(text: &str, from: usize, error: &serde_json::Error) -> Error {
     let full = error.to_string();
     // The place is told elsewhere. What serde_json says of itself holds nothing of the text.
     let message = full.split(" at line ").next().unwrap_or_default();
-    Error::new(format!("not well-formed JSON: {message}"), Place::of(text, at..at + 1))
+    Error::new(format!("not well-formed JSON: {message}"), Position::of(text, at..at + 1))
         .with_help("kubectl reads what begins with `{` as JSON; a first line `---` has it read as YAML")
 }

@@ -22,7 +22,7 @@ mod write;
 
 pub use document::Document;
 pub use documents::{documents, rendered, single};
-pub use error::{Error, Place};
+pub use error::{Error, Position};
 pub use number::number;
 pub use tree::{Kind, Node, NodeId, Tree};
 pub use write::{flow, line, text};

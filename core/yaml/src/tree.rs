@@ -1,6 +1,6 @@
 //! A document as nodes that know their place.
 
-use crate::Place;
+use crate::Position;
 
 /// A node of a tree, by number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,8 +103,8 @@ impl Tree<'_> {
     }
 
     /// Where a node stands.
-    pub fn place(&self, id: NodeId) -> Place {
+    pub fn place(&self, id: NodeId) -> Position {
         let start = self.node(id).start;
-        Place::behind(self.text, self.counted, start..self.end(id))
+        Position::behind(self.text, self.counted, start..self.end(id))
     }
 }

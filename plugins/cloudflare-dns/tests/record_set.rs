@@ -311,7 +311,7 @@ fn a_new_name_that_the_edge_has_no_certificate_for_is_told() {
 
 #[test]
 fn a_new_name_in_a_part_that_others_answer_for_is_told() {
-    for (name, server, is_told) in [
+    for (name, server, is_reported) in [
         ("api.dev.example.com", "ns1.other.net", true),
         ("a.b.dev.example.com", "ns1.other.net", true),
         ("api.example.com", "ns1.other.net", false),
@@ -327,7 +327,7 @@ fn a_new_name_in_a_part_that_others_answer_for_is_told() {
         let logged = host.logged();
         assert_eq!(
             logged.iter().any(|line| line.contains("`dev.example.com` to ns1")),
-            is_told,
+            is_reported,
             "{logged:?}"
         );
     }

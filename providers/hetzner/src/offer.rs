@@ -31,19 +31,19 @@ struct Size {
     memory: u64,
     /// GB.
     disk: u64,
-    places: Vec<Place>,
+    places: Vec<Location>,
 }
 
 /// A location as one size has it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Place {
+struct Location {
     name: String,
     available: bool,
     /// From when on nobody can order it there.
     ends: Option<String>,
 }
 
-impl Place {
+impl Location {
     /// Whether that day has come. Until then it may be out of stock, as any other.
     fn has_ended(&self) -> bool {
         let now = i64::try_from(clock::now_ms() / 1000).unwrap_or_default();
@@ -53,7 +53,7 @@ impl Place {
 
 impl Size {
     fn of(found: &Found) -> Self {
-        let place = |place: &Value| Place {
+        let place = |place: &Value| Location {
             name: place["name"].as_str().unwrap_or_default().to_owned(),
             available: place["available"] == true,
             ends: place["deprecation"]["unavailable_after"].as_str().map(str::to_owned),
@@ -74,7 +74,7 @@ impl Size {
     }
 
     /// Where it can be ordered: in this region, or anywhere.
-    fn places<'a>(&'a self, region: Option<&'a str>) -> impl Iterator<Item = &'a Place> {
+    fn places<'a>(&'a self, region: Option<&'a str>) -> impl Iterator<Item = &'a Location> {
         self.places.iter().filter(move |place| region.is_none_or(|region| place.name == region))
     }
 
@@ -97,7 +97,7 @@ fn sizes(api: &Api, fresh: bool) -> Result<Vec<Size>, Fault> {
 /// Every size with its price in each location.
 pub(crate) fn list(api: &Api) -> Result<Vec<capability::Size>, Fault> {
     let prices = prices::list(api)?;
-    let place = |size: &Size, place: &Place| capability::Place {
+    let place = |size: &Size, place: &Location| capability::Place {
         region: place.name.clone(),
         available: place.available && place.ends.is_none(),
         price: prices::of_server(&prices, &size.name, Some(&place.name)).map(|cost| capability::Monthly {
@@ -189,7 +189,7 @@ fn check_size(api: &Api, wanted: Wanted) -> Result<Option<Size>, Fault> {
         return Ok(Some(found.clone()));
     }
     let (size, place) = (wanted.size, place(wanted.region));
-    let end_where = |is_it: fn(&Place) -> bool| {
+    let end_where = |is_it: fn(&Location) -> bool| {
         found.places(wanted.region).filter(|place| is_it(place)).find_map(|place| place.ends.as_deref())
     };
     if let Some(ends) = end_where(|place| place.available) {
@@ -199,7 +199,8 @@ fn check_size(api: &Api, wanted: Wanted) -> Result<Option<Size>, Fault> {
         ));
         return Ok(Some(found.clone()));
     }
-    let ended = end_where(Place::has_ended).filter(|_| found.places(wanted.region).all(Place::has_ended));
+    let ended =
+        end_where(Location::has_ended).filter(|_| found.places(wanted.region).all(Location::has_ended));
     let fault = match ended {
         Some(ended) => Fault::invalid(
             "hetzner::size-gone",

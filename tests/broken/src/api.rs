@@ -46,22 +46,22 @@ struct Many {
 
 pub(crate) struct Api {
     client: Client,
-    law: String,
+    broken_check: String,
 }
 
 impl Api {
-    pub(crate) fn new(endpoint: String, law: &str) -> Self {
+    pub(crate) fn new(endpoint: String, broken_check: &str) -> Self {
         let client = Client::new("broken", endpoint).bearer("token");
-        let client = match law {
+        let client = match broken_check {
             "vendor-words-are-kept" => client.refusals(silent),
             "faults-have-their-class" => client.refusals(misjudged),
             _ => client.refusals(refusal),
         };
-        Self { client, law: law.to_owned() }
+        Self { client, broken_check: broken_check.to_owned() }
     }
 
-    fn breaks(&self, law: &str) -> bool {
-        self.law == law
+    fn breaks(&self, broken_check: &str) -> bool {
+        self.broken_check == broken_check
     }
 
     pub(crate) fn list(&self) -> Result<Vec<Item>, Fault> {

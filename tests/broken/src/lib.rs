@@ -14,13 +14,13 @@ use serde::Deserialize;
 /// This plugin.
 pub struct Broken {
     api: api::Api,
-    law: String,
+    broken_check: String,
 }
 
 impl Broken {
     /// Whether this is the law to break.
-    fn breaks(&self, law: &str) -> bool {
-        self.law == law
+    fn breaks(&self, broken_check: &str) -> bool {
+        self.broken_check == broken_check
     }
 }
 
@@ -45,7 +45,7 @@ impl Plugin for Broken {
         if settings.r#break == "loads" {
             return Err(Fault::invalid("broken::settings", "these settings are refused"));
         }
-        Ok(Self { api: api::Api::new(settings.endpoint, &settings.r#break), law: settings.r#break })
+        Ok(Self { api: api::Api::new(settings.endpoint, &settings.r#break), broken_check: settings.r#break })
     }
 
     fn kinds() -> Kinds<Self> {

@@ -86,7 +86,7 @@ pub(super) async fn run(
         let (proof, ledger) = (proof.clone(), ledger.clone());
         tokio::spawn(async move {
             while let Some(point) = ledger.next().await {
-                ledger.book(point, proof.point(point).await).await;
+                ledger.record(point, proof.point(point).await).await;
             }
         })
     });

@@ -69,8 +69,8 @@ pub(super) async fn run(choice: &Choice, seed: u64, report: &mut Report) -> Resu
         tokio::spawn(async move {
             while let Some(point) = ledger.next().await {
                 let held = match ready(&mut lane, &choice, seed).await {
-                    Ok(lane) => ledger.book(point, lane.point(point).await).await,
-                    Err(failure) => ledger.book(point, Err(failure)).await,
+                    Ok(lane) => ledger.record(point, lane.point(point).await).await,
+                    Err(failure) => ledger.record(point, Err(failure)).await,
                 };
                 if !held {
                     // What one point broke must not be blamed on the next.

@@ -161,7 +161,7 @@ impl Ledger {
     }
 
     /// Books one point; whether everything held.
-    async fn book(&self, point: Point, verdict: Result<Verdict, Failure>) -> bool {
+    async fn record(&self, point: Point, verdict: Result<Verdict, Failure>) -> bool {
         let mut report = self.report.lock().await;
         let verdict = verdict
             .unwrap_or_else(|failure| Verdict { problems: vec![failure.to_string()], ..Verdict::default() });

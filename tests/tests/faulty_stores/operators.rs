@@ -28,7 +28,7 @@ const FAULTS: [Fault; 7] = [
 
 /// What one of them does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Work {
+enum Verb {
     /// Moves the active role.
     Cutover,
     /// Applies a change.
@@ -42,7 +42,7 @@ enum Work {
 }
 
 /// Not as many as there are faults: one round after another, each meets each.
-const WORKS: [Work; 5] = [Work::Cutover, Work::Apply, Work::Abort, Work::Resume, Work::Failover];
+const VERBS: [Verb; 5] = [Verb::Cutover, Verb::Apply, Verb::Abort, Verb::Resume, Verb::Failover];
 
 /// Two operators with their machines.
 pub(crate) struct Team {
@@ -71,7 +71,7 @@ impl Team {
     /// One round: each of them gives a command, and the store has a fault during each.
     pub(crate) fn play(&self, seed: u64) {
         let at = |count: usize| usize::try_from(seed).unwrap_or_default() % count;
-        let (fault, work) = (FAULTS[at(FAULTS.len())], WORKS[at(WORKS.len())]);
+        let (fault, work) = (FAULTS[at(FAULTS.len())], VERBS[at(VERBS.len())]);
         let (scene, random) = (&self.scene, Random::new(seed, "stores"));
         let [active]: [String; 1] = scene.workers().try_into().expect("one worker");
         let standby = INSTANCES.into_iter().find(|instance| *instance != active).unwrap();
@@ -79,16 +79,16 @@ impl Team {
         scene.honey(&["apply", "--provider", standby, "--yes"]).done();
 
         let command: &[&str] = match work {
-            Work::Cutover => &["cutover", "--to", standby, "--yes"],
-            Work::Apply => {
+            Verb::Cutover => &["cutover", "--to", standby, "--yes"],
+            Verb::Apply => {
                 scene.honey(&["scale", "web", "5"]).done();
                 &["apply", "--yes"]
             }
-            Work::Abort | Work::Resume => {
+            Verb::Abort | Verb::Resume => {
                 self.dies_in_a_cutover(standby);
-                if work == Work::Abort { &["cutover", "--abort"] } else { &["cutover", "--resume"] }
+                if work == Verb::Abort { &["cutover", "--abort"] } else { &["cutover", "--resume"] }
             }
-            Work::Failover => {
+            Verb::Failover => {
                 self.switch_off(&active);
                 &["failover", "--to", standby, "--yes"]
             }
@@ -99,7 +99,7 @@ impl Team {
         let worked = typed(scene, bob, command);
         let read = reads.end();
         self.store.faults.disarm();
-        let moves = matches!(work, Work::Cutover | Work::Resume | Work::Failover);
+        let moves = matches!(work, Verb::Cutover | Verb::Resume | Verb::Failover);
         let promised = if moves { standby } else { active.as_str() };
         self.is_true(seed, &worked, promised);
         self.store.faults.arm(fault, random.between(0, REQUESTS));

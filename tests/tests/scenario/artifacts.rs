@@ -50,8 +50,8 @@ fn a_stack_in_a_registry_is_fetched_by_its_digest_and_only_once() {
     let settings = scene.cluster("hetzner").objects("", "configmaps");
     let settings = settings.iter().find(|one| one["metadata"]["name"] == "settings").expect("it is there");
     assert_eq!(settings["metadata"]["namespace"], "shop");
-    let looked_into = scene.honey(&["validate", "--json"]).done().seen();
-    assert!(!looked_into.contains("HNY0668"), "{looked_into}");
+    let inspected = scene.honey(&["validate", "--json"]).done().seen();
+    assert!(!inspected.contains("HNY0668"), "{inspected}");
     scene.is_settled();
 }
 

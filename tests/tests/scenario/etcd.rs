@@ -114,8 +114,8 @@ fn a_restore_that_is_killed_is_finished_by_the_same_command() {
         "{}",
         refused.seen()
     );
-    let given_up = scene.honey(&["apply", "--abandon"]).ends(1);
-    assert!(given_up.stderr.contains("HNY0384"), "{}", given_up.seen());
+    let abandoned = scene.honey(&["apply", "--abandon"]).ends(1);
+    assert!(abandoned.stderr.contains("HNY0384"), "{}", abandoned.seen());
     let killed = scene.begin(&arguments);
     scene.until("the second server joins", || {
         let found = scene.block_on(scene.lab().boxes().clusters().members());

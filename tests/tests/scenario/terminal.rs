@@ -59,7 +59,7 @@ fn logs_are_asked_of_the_pods_of_one_workload_and_shown_as_they_come() {
         format!("--selector=app.kubernetes.io/name=web,!job-name,pod-template-hash in ({template})");
     let always = ["logs", "--namespace", "honeydue", selector.as_str(), "--max-log-requests=50"];
     let always = [&always[..], &["--all-containers", "--prefix", "--ignore-errors"][..]].concat();
-    for (typed, told) in [
+    for (typed, expected) in [
         (&["web"][..], &["--tail=100"][..]),
         (
             &["Deployment/web", "-f", "--previous", "--since", "2h", "--tail", "7"][..],
@@ -67,7 +67,7 @@ fn logs_are_asked_of_the_pods_of_one_workload_and_shown_as_they_come() {
         ),
     ] {
         let shown = logs(typed).ends(3);
-        assert_eq!(shown.stdout.lines().collect::<Vec<_>>(), [&always[..], told].concat());
+        assert_eq!(shown.stdout.lines().collect::<Vec<_>>(), [&always[..], expected].concat());
         assert!(shown.stderr.contains("a pod is gone"), "{}", shown.seen());
     }
     let unknown = logs(&["wbe"]).ends(1);

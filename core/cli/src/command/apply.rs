@@ -211,7 +211,7 @@ pub(crate) async fn ended(
         Err(FlowError::Interrupted) => ("stopped", chosen(wired), Some("honey apply --resume")),
         Err(FlowError::Unverified(_)) => ("unverified", chosen(wired), Some("honey plan")),
         Err(FlowError::Unhealthy(_)) => ("unhealthy", chosen(wired), Some("honey verify")),
-        Err(_) => return Err(result.err().map_or(Failure::Shown(Exit::Failed), Failure::from)),
+        Err(_) => return Err(result.err().map_or(Failure::Reported(Exit::Failed), Failure::from)),
     };
     let mut summary = summary(&state, &instance, word).with_record(record);
     summary.done_before = match &result {
@@ -229,7 +229,7 @@ pub(crate) async fn ended(
     if let (true, Some(Failure::Diagnostics(exit, findings))) = (context.output.json, &failure) {
         summary.diagnostics.extend_from_slice(findings);
         let exit = *exit;
-        return Ok((summary, Some(Failure::Shown(exit))));
+        return Ok((summary, Some(Failure::Reported(exit))));
     }
     Ok((summary, failure))
 }

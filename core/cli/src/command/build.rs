@@ -170,6 +170,6 @@ async fn execute(builder: Builder, arguments: Vec<OsString>) -> Result<(), Failu
     match finish(command.args(arguments).stdout(std::io::stderr()).status().await, builder.program())? {
         Exit::Done => Ok(()),
         // It has told why.
-        _ => Err(Failure::Shown(Exit::Failed)),
+        _ => Err(Failure::Reported(Exit::Failed)),
     }
 }

@@ -79,7 +79,7 @@ pub(crate) fn finding(failure: Failure) -> Diagnostic {
             Diagnostic { help: fault.help, ..finding }
         }
         Failure::Output(error) => other(error.to_string()),
-        Failure::Shown(_) => first(Vec::new()),
+        Failure::Reported(_) => first(Vec::new()),
     }
 }
 

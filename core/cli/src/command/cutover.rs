@@ -246,7 +246,7 @@ async fn finding(
     if let Some(fault) = &outcome.restored_because {
         show(&document)?;
         return Err(match context.output.json {
-            true => Failure::Shown(Exit::Failed),
+            true => Failure::Reported(Exit::Failed),
             false => Failure::Fault(Exit::Failed, Box::new(fault.clone())),
         });
     }
@@ -267,7 +267,7 @@ async fn finding(
         Err(failure) if !context.output.json => return Err(failure),
         Err(Failure::Diagnostics(exit, findings)) => {
             document["diagnostics"] = serde_json::json!([shown.diagnostics.clone(), findings].concat());
-            Failure::Shown(exit)
+            Failure::Reported(exit)
         }
         Err(failure) => failure,
     };

@@ -81,7 +81,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         if to_output {
             context.output.message(&whose.line());
         }
-        tell_silent(context, &access);
+        report_silent(context, &access);
         if arguments.tunnel {
             return through(context, wired, arguments, &whose, &access).await;
         }
@@ -154,7 +154,7 @@ impl Whose {
     }
 }
 
-fn tell_silent(context: &Context, access: &Access) {
+fn report_silent(context: &Context, access: &Access) {
     let mut findings: Vec<Diagnostic> = access
         .silent
         .iter()

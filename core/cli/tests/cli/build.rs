@@ -2,7 +2,7 @@
 
 use std::{os::unix::fs::PermissionsExt as _, process::Output};
 
-use super::{Place, stdout};
+use super::{TestProject, stdout};
 
 const CONFIGURATION: &str = r#"
 version = 1
@@ -37,8 +37,8 @@ echo progress
 "#;
 
 /// A place with sources in a repository, and a builder that writes down what it is told.
-fn place() -> Place {
-    let place = Place::with(CONFIGURATION);
+fn place() -> TestProject {
+    let place = TestProject::with(CONFIGURATION);
     for folder in ["bin", "sources/web"] {
         std::fs::create_dir_all(place.path().join(folder)).unwrap();
     }
@@ -52,7 +52,7 @@ fn place() -> Place {
     place
 }
 
-fn git(place: &Place, arguments: &[&str]) -> String {
+fn git(place: &TestProject, arguments: &[&str]) -> String {
     let mut command = std::process::Command::new("git");
     command.arg("-C").arg(place.path().join("sources"));
     command.args(["-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "commit.gpgsign=false"]);
@@ -61,14 +61,14 @@ fn git(place: &Place, arguments: &[&str]) -> String {
     stdout(&output).trim().to_owned()
 }
 
-fn build(place: &Place, arguments: &[&str]) -> Output {
+fn build(place: &TestProject, arguments: &[&str]) -> Output {
     let bin = place.path().join("bin");
     let path = format!("{}:{}", bin.display(), std::env::var("PATH").unwrap());
     place.command(&[&["build"], arguments].concat()).env("PATH", path).output().unwrap()
 }
 
 /// What the builder was told, with the place's own folder cut out.
-fn commands(place: &Place) -> Vec<String> {
+fn commands(place: &TestProject) -> Vec<String> {
     let text = std::fs::read_to_string(place.path().join("bin/told")).unwrap_or_default();
     let folder = format!("{}/", place.path().canonicalize().unwrap().display());
     text.lines().map(|line| line.replace(&folder, "")).collect()

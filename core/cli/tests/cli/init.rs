@@ -5,7 +5,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::{GOOD, Place, seen, stdout};
+use super::{GOOD, TestProject, seen, stdout};
 
 /// An artifact that says what it is and does nothing.
 fn artifact(sections: &[(&str, &str)]) -> Vec<u8> {
@@ -27,7 +27,7 @@ fn init_writes_what_a_plugin_of_ones_own_says() {
         instance = "[instances.@INSTANCE@]\nplugin = \"mine\"\nmachine = { size = \"small\" }\n"
         token = [{ own = "token", name = "mine-token", variable = "MINE_TOKEN" }]
     "#;
-    let place = Place::new();
+    let place = TestProject::new();
     let sections = [("honey:interface", "0.1"), ("honey:manifest", MANIFEST), ("honey:kinds", "[]")];
     std::fs::write(place.path().join("silent.wasm"), artifact(&sections)).unwrap();
     let silent = place.run(&["init", "--provider", "./silent.wasm"]);
@@ -51,7 +51,7 @@ fn init_writes_what_a_plugin_of_ones_own_says() {
 
 #[test]
 fn init_takes_the_operators_public_key() {
-    let place = Place::new();
+    let place = TestProject::new();
     let home = place.path().join("home");
     std::fs::create_dir_all(home.join(".ssh")).unwrap();
     std::fs::write(home.join(".ssh/id_ed25519.pub"), "ssh-ed25519 AAAA me@here\n").unwrap();
@@ -65,7 +65,7 @@ fn init_takes_the_operators_public_key() {
 #[test]
 fn init_writes_a_path_with_any_signs_so_that_honey_reads_it() {
     for folder in ["it's mine", "keys \"work\"", "keys\\new", "it's \"work\""] {
-        let place = Place::new();
+        let place = TestProject::new();
         std::fs::create_dir(place.path().join(folder)).unwrap();
         let identity = format!("{folder}/laptop");
         std::fs::write(place.path().join(&identity), "private").unwrap();
@@ -82,7 +82,7 @@ fn init_writes_a_path_with_any_signs_so_that_honey_reads_it() {
 
 #[test]
 fn a_stack_may_lie_elsewhere_below_the_operators_home() {
-    let home = Place::new();
+    let home = TestProject::new();
     let (project, stack) = (home.path().join("infra"), home.path().join("shop/k8s"));
     std::fs::create_dir_all(&project).unwrap();
     std::fs::create_dir_all(&stack).unwrap();
@@ -109,7 +109,7 @@ fn a_stack_may_lie_elsewhere_below_the_operators_home() {
 
 #[test]
 fn the_images_of_a_stack_are_proposed_by_their_containers() {
-    let place = Place::new();
+    let place = TestProject::new();
     let web = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
                spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, \
                spec: {containers: [{name: web, image: 'registry.example/shop/web:1'}]}}}\n";
@@ -127,7 +127,7 @@ fn a_stack_names_the_program_that_renders_it_where_that_is_missing() {
         ("kustomization.yaml", "resources: []\n", "this machine has no `kustomize` and no `kubectl`"),
         ("Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n", "this machine has no `helm`"),
     ] {
-        let place = Place::new();
+        let place = TestProject::new();
         std::fs::create_dir_all(place.path().join("k8s")).unwrap();
         std::fs::write(place.path().join("k8s").join(file), text).unwrap();
         let mut command = place.command(&["init", "--name", "shop", "--stack", "k8s"]);
@@ -142,7 +142,7 @@ fn a_stack_names_the_program_that_renders_it_where_that_is_missing() {
 /// The commented suggestions must be settings that exist.
 #[test]
 fn what_init_suggests_is_accepted() {
-    let place = Place::new();
+    let place = TestProject::new();
     place.run(&["init", "--name", "shop"]);
     let path = place.path().join("honey.toml");
     let written = std::fs::read_to_string(&path).unwrap();
@@ -160,7 +160,7 @@ fn what_init_suggests_is_accepted() {
 
 #[test]
 fn a_second_configuration_of_a_folder_is_a_project_of_its_own() {
-    let place = Place::with(GOOD);
+    let place = TestProject::with(GOOD);
     let written = place.run(&["init", "--config", "staging.toml"]);
     assert!(stdout(&written).contains("`honey plan --config staging.toml`"), "{}", seen(&written));
     let path = place.path().join("staging.toml");
@@ -173,7 +173,7 @@ fn a_second_configuration_of_a_folder_is_a_project_of_its_own() {
 
 #[test]
 fn configurations_of_one_folder_are_different_projects_whatever_they_are_called() {
-    let place = Place::new();
+    let place = TestProject::new();
     // Longer than a project's name can be.
     let folder = place.path().join("infrastructure-and-deployment-of-our-shop");
     std::fs::create_dir(&folder).unwrap();
@@ -190,7 +190,7 @@ fn configurations_of_one_folder_are_different_projects_whatever_they_are_called(
 
 #[test]
 fn folders_are_different_projects_whatever_they_are_called() {
-    let place = Place::new();
+    let place = TestProject::new();
     let mut names = BTreeSet::new();
     let long = ["a", "b"].map(|end| format!("the-website-and-the-shop-of-our-customer-{end}"));
     for folder in ["shop", "Müller", "Möller", "Магазин", "Склад", long[0].as_str(), long[1].as_str()]
@@ -211,7 +211,7 @@ fn folders_are_different_projects_whatever_they_are_called() {
 /// Paths of the operator's computer lead nowhere on a colleague's.
 #[test]
 fn a_stack_beside_the_folder_of_the_configuration_is_found_in_a_clone() {
-    let place = Place::new();
+    let place = TestProject::new();
     for folder in ["deploy", "k8s"] {
         std::fs::create_dir(place.path().join(folder)).unwrap();
     }
@@ -227,7 +227,7 @@ fn a_stack_beside_the_folder_of_the_configuration_is_found_in_a_clone() {
 /// Files stop growing at a limit, as on a disk that is full.
 #[test]
 fn init_leaves_no_half_of_a_configuration_behind() {
-    let place = Place::new();
+    let place = TestProject::new();
     let script = format!("trap '' XFSZ; ulimit -f 1; exec '{}' init", env!("CARGO_BIN_EXE_honey"));
     let mut command = Command::new("bash");
     command.args(["-c", &script]).current_dir(place.path()).env_clear().stdin(Stdio::null());

@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use super::{Place, VALUES, seen, stdout};
+use super::{TestProject, VALUES, seen, stdout};
 
 /// Stands for `helm template RELEASE CHART --namespace NAMESPACE`, which takes `default` for an empty one. The chart has a
 /// worker that is called after its release, and writes the namespace that it is told.
@@ -14,27 +14,27 @@ spec:
   template: {metadata: {labels: {app: worker}}, spec: {containers: [{name: worker, image: shop}]}}"
 "#;
 
-fn write(place: &Place, name: &str, text: &str) {
+fn write(place: &TestProject, name: &str, text: &str) {
     let path = place.path().join(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(path, text).unwrap();
 }
 
-fn program(place: &Place, name: &str, script: &str) {
+fn program(place: &TestProject, name: &str, script: &str) {
     let name = format!("bin/{name}");
     write(place, &name, &format!("#!/bin/sh\n{script}"));
     fs::set_permissions(place.path().join(name), fs::Permissions::from_mode(0o755)).unwrap();
 }
 
 /// What a command prints on a machine that has no other programs than those of the place.
-fn printed(place: &Place, arguments: &[&str]) -> String {
+fn printed(place: &TestProject, arguments: &[&str]) -> String {
     let output = place.command(arguments).env("PATH", place.path().join("bin")).output().unwrap();
     assert!(output.status.success(), "{}", seen(&output));
     stdout(&output)
 }
 
-fn with_chart() -> Place {
-    let place = Place::new();
+fn with_chart() -> TestProject {
+    let place = TestProject::new();
     write(&place, "chart/Chart.yaml", "apiVersion: v2\nname: blog\nversion: 1.0.0\n");
     program(&place, "helm", HELM);
     place
@@ -110,7 +110,7 @@ metadata: {name: settings}'
 
 #[test]
 fn kubectl_renders_a_kustomization_where_there_is_no_kustomize() {
-    let place = Place::new();
+    let place = TestProject::new();
     write(&place, "k8s/kustomization.yaml", "resources: []\n");
     let asked = || {
         write(&place, "bin/told", "");

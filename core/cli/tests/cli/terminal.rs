@@ -5,10 +5,10 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use super::{Place, VALUES, seen};
+use super::{TestProject, VALUES, seen};
 
 /// As `honey … | head` sees it, where `head` has ended already.
-fn without_reader(place: &Place, arguments: &[&str]) -> Output {
+fn without_reader(place: &TestProject, arguments: &[&str]) -> Output {
     let mut child = place.command(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
     child.wait_with_output().unwrap()
@@ -16,14 +16,14 @@ fn without_reader(place: &Place, arguments: &[&str]) -> Output {
 
 #[test]
 fn a_reader_that_has_seen_enough_is_no_failure() {
-    let output = without_reader(&Place::new(), &["completions", "bash"]);
+    let output = without_reader(&TestProject::new(), &["completions", "bash"]);
     assert!(output.status.success());
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
 }
 
 #[test]
 fn a_reader_that_has_seen_enough_stops_no_work_and_changes_no_exit_code() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let pending = ["plan", "--detailed-exitcode"];
     assert_eq!(without_reader(&place, &pending).status.code(), Some(3));
     let applied = without_reader(&place, &["apply", "--yes"]);
@@ -32,7 +32,7 @@ fn a_reader_that_has_seen_enough_stops_no_work_and_changes_no_exit_code() {
 }
 
 /// What somebody at a terminal sees who presses Ctrl-C when asked, and the exit code.
-fn interrupted_at_a_question(place: &Place, arguments: &str) -> (Option<i32>, String) {
+fn interrupted_at_a_question(place: &TestProject, arguments: &str) -> (Option<i32>, String) {
     let line = format!("exec '{}' {arguments}", env!("CARGO_BIN_EXE_honey"));
     // Where Ctrl-C does not end it, nothing else would.
     let mut command = Command::new("timeout");
@@ -51,7 +51,7 @@ fn interrupted_at_a_question(place: &Place, arguments: &str) -> (Option<i32>, St
 
 #[test]
 fn ctrl_c_ends_a_question() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let (code, screen) = interrupted_at_a_question(&place, "apply");
     assert!(code == Some(1) && screen.contains("HNY0903"), "{code:?}\n{screen}");
     let after = place.run(&["plan", "--detailed-exitcode"]);
@@ -60,7 +60,7 @@ fn ctrl_c_ends_a_question() {
 
 #[test]
 fn a_question_is_seen_where_messages_go_into_a_file() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let (code, screen) = interrupted_at_a_question(&place, "apply 2>log");
     assert!(code == Some(1) && screen.contains("Apply this plan? [y/N] "), "{code:?}\n{screen}");
     let log = std::fs::read_to_string(place.path().join("log")).unwrap();
@@ -69,7 +69,7 @@ fn a_question_is_seen_where_messages_go_into_a_file() {
 
 #[test]
 fn a_terminal_that_closes_stops_honey_as_ctrl_c_does() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     // Whoever runs the tests may have the signal ignored, which children inherit.
     let mut command = Command::new("env");
     command.args(["--default-signal=HUP", env!("CARGO_BIN_EXE_honey"), "status", "--watch", "--json"]);
@@ -83,7 +83,7 @@ fn a_terminal_that_closes_stops_honey_as_ctrl_c_does() {
 
 #[test]
 fn a_watched_status_goes_on_after_a_state_that_could_not_be_read() {
-    let place = Place::with(VALUES);
+    let place = TestProject::with(VALUES);
     let applied = place.run(&["apply", "--yes"]);
     assert!(applied.status.success(), "{}", seen(&applied));
     let mut command = place.command(&["status", "--watch", "--json"]);
@@ -103,6 +103,6 @@ fn a_watched_status_goes_on_after_a_state_that_could_not_be_read() {
 
 #[test]
 fn nobody_is_asked_about_a_plan_that_was_not_shown() {
-    let (code, screen) = interrupted_at_a_question(&Place::with(VALUES), "apply --json");
+    let (code, screen) = interrupted_at_a_question(&TestProject::with(VALUES), "apply --json");
     assert!(code == Some(2) && screen.contains("HNY0902"), "{code:?}\n{screen}");
 }

@@ -42,20 +42,24 @@ const MATRIX: &[(Refused, &[Class])] = &[
 
 /// Where it is tried.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum FaultSite {
     Read,
     Deed(Deed),
 }
 
 /// Tries every effect at every request that a place makes for the first time.
 pub(crate) async fn check(case: &mut Case<'_>) -> Result<(), Fault> {
-    let checks = [Check::FaultsHaveTheirClass, Check::VendorWordsAreKept];
+    let checks = [Check::FaultsHaveTheirClass, Check::VendorMessagesAreKept];
     if !checks.into_iter().any(|check| case.applies(check)) {
         return Ok(());
     }
     let mut known = BTreeSet::new();
-    for place in [Place::Read, Place::Deed(Deed::Make), Place::Deed(Deed::Update), Place::Deed(Deed::Delete)]
-    {
+    for place in [
+        FaultSite::Read,
+        FaultSite::Deed(Deed::Make),
+        FaultSite::Deed(Deed::Update),
+        FaultSite::Deed(Deed::Delete),
+    ] {
         let Some(requests) = requests(case, place).await? else { continue };
         for (number, shape) in requests {
             if !known.insert(shape.clone()) {
@@ -75,14 +79,14 @@ pub(crate) async fn check(case: &mut Case<'_>) -> Result<(), Fault> {
 }
 
 /// Numbers and shapes of what a place sends when nothing is wrong.
-async fn requests(case: &mut Case<'_>, place: Place) -> Result<Option<Vec<(usize, String)>>, Fault> {
+async fn requests(case: &mut Case<'_>, place: FaultSite) -> Result<Option<Vec<(usize, String)>>, Fault> {
     match place {
-        Place::Read => {
+        FaultSite::Read => {
             case.ensure().await?;
             case.harness.endpoint().reset();
             case.read(None).await?;
         }
-        Place::Deed(deed) => {
+        FaultSite::Deed(deed) => {
             let Some(change) = case.before(deed).await? else { return Ok(None) };
             case.harness.endpoint().reset();
             case.settle(&change).await?;
@@ -94,7 +98,7 @@ async fn requests(case: &mut Case<'_>, place: Place) -> Result<Option<Vec<(usize
 
 async fn one(
     case: &mut Case<'_>,
-    place: Place,
+    place: FaultSite,
     number: usize,
     shape: &str,
     refused: Refused,
@@ -102,12 +106,12 @@ async fn one(
 ) -> Result<(), Fault> {
     let effect = refused.effect(&case.harness.setup.vendor.error);
     let (outcome, truth): (Result<Option<Found>, Fault>, Option<Found>) = match place {
-        Place::Read => {
+        FaultSite::Read => {
             let found = case.ensure().await?;
             case.harness.endpoint().inject_from(number, effect);
             (case.read(None).await, Some(found))
         }
-        Place::Deed(deed) => {
+        FaultSite::Deed(deed) => {
             let Some(change) = case.before(deed).await? else { return Ok(()) };
             let operation = case.harness.operation(case.kind(), ONE);
             case.harness.endpoint().inject_from(number, effect);
@@ -126,14 +130,16 @@ async fn one(
             let wrong = match (place, &truth) {
                 // A list that answers 404 has no objects, as some vendors have it.
                 // So does a delete of what the vendor says is not there.
-                (Place::Read | Place::Deed(Deed::Delete), _) if refused == Refused::Status(404) => None,
-                (Place::Read, Some(truth)) => match found {
+                (FaultSite::Read | FaultSite::Deed(Deed::Delete), _) if refused == Refused::Status(404) => {
+                    None
+                }
+                (FaultSite::Read, Some(truth)) => match found {
                     Some(found) if found.id == truth.id => None,
                     Some(_) => Some("read finds another object".to_owned()),
                     None => Some("read says that there is no object".to_owned()),
                 },
-                (Place::Deed(deed), _) => case.after(deed).await,
-                (Place::Read, None) => None,
+                (FaultSite::Deed(deed), _) => case.after(deed).await,
+                (FaultSite::Read, None) => None,
             };
             case.judge(
                 Check::FaultsHaveTheirClass,
@@ -181,5 +187,5 @@ fn check_message(case: &mut Case<'_>, status: u16, situation: &str, fault: &Faul
             }
         }
     };
-    case.judge(Check::VendorWordsAreKept, wrong.map(|what| format!("{situation}: {what}")));
+    case.judge(Check::VendorMessagesAreKept, wrong.map(|what| format!("{situation}: {what}")));
 }

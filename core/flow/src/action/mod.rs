@@ -5,13 +5,14 @@
 //! |---|---|
 //! | `procedure` | runs of steps that are no plan |
 //! | `unfinished` | the run that was not finished, and the command that ends it |
-//! | `given_up` | a run is set aside, and noted |
+//! | `abandoned_run` | a run is set aside, and noted |
 //! | `history` | what stands in the project's history |
 //! | `records` | the workloads that the state has |
 //! | `saved` | whether a saved plan still fits |
 //! | `cluster_reasons` | what a plan says of fields that others own in a cluster |
 //! | `verify` | after an apply nothing may be left to do |
 
+mod abandoned_run;
 pub mod adopt;
 pub mod apply;
 mod cluster_reasons;
@@ -22,7 +23,6 @@ pub mod dns_swap;
 pub mod doctor;
 pub mod events;
 pub mod forget;
-mod given_up;
 pub mod health;
 pub(crate) mod history;
 pub mod kubeconfig;

@@ -13,7 +13,7 @@ use honey_ports::{
 use honey_reach::clock;
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{given_up, history, unfinished};
+use super::{abandoned_run, history, unfinished};
 use crate::{FlowError, Session};
 
 /// A run as its command asks for it.
@@ -102,7 +102,7 @@ pub(super) async fn set_aside(
     let Ok((journal, records)) = store.open_journal(&run).await else { return Ok(()) };
     let found = Procedure::resume(surroundings(session, lock), journal, &run, records);
     if found.is_some_and(|(_, request)| is_meant(request)) {
-        Box::pin(given_up::set_aside(session, &run, why)).await?;
+        Box::pin(abandoned_run::set_aside(session, &run, why)).await?;
         let message = format!("the unfinished run {run} is set aside: {why}");
         session.progress.tell(Event::Notice { message });
     }

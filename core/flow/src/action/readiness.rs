@@ -79,7 +79,7 @@ pub async fn of(session: &Session, standby: &str) -> Result<Vec<Check>, FlowErro
 async fn all(session: &Session, standby: &str) -> Result<Vec<Check>, FlowError> {
     let (plan, score) = preflight(session, standby, OutOfStep::Refuses).await?;
     let mut checks: Vec<Check> = score.findings.into_iter().map(checked).collect();
-    checks.extend(score.warnings.into_iter().map(remark));
+    checks.extend(score.warnings.into_iter().map(to_check));
     let state = session.state().await?;
     let unknown = unknown_nodes::ask(session, &state, &plan.from).await;
     checks.push(if !unknown.is_empty() {
@@ -133,7 +133,7 @@ fn checked(finding: Finding) -> Check {
 }
 
 /// What a cutover would warn of, or note. Neither is a check that holds.
-fn remark(finding: Diagnostic) -> Check {
+fn to_check(finding: Diagnostic) -> Check {
     let check = Check::found("a cutover", finding);
     Check { outcome: check.outcome.max(Outcome::Warning), ..check }
 }
@@ -279,11 +279,11 @@ async fn none(session: &Session) -> Result<FlowError, FlowError> {
 mod tests {
     use honey_model::{Diagnostic, Outcome, Severity, codes};
 
-    use super::remark;
+    use super::to_check;
 
     #[test]
     fn a_note_is_no_check_that_holds() {
         let note = Diagnostic::new(Severity::Note, codes::IMAGE_NOT_PULLED, "no node has the image yet");
-        assert_eq!(remark(note).outcome, Outcome::Warning);
+        assert_eq!(to_check(note).outcome, Outcome::Warning);
     }
 }

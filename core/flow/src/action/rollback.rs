@@ -28,7 +28,7 @@ pub async fn plan(
     options: PlanOptions,
 ) -> Result<Planned, FlowError> {
     if to.is_none()
-        && let Some(number) = revision::before_given_up(session, instance).await?
+        && let Some(number) = revision::before_abandoned(session, instance).await?
     {
         let name = RevisionName { instance: instance.to_owned(), number };
         let (planned, _) = restore(session, instance, &name, options.clone()).await?;

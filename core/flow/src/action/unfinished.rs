@@ -11,7 +11,7 @@ use honey_plan::Plan;
 use honey_ports::{CallContext, Event, store::StateStore};
 use serde::Serialize;
 
-use super::{cutover, given_up};
+use super::{abandoned_run, cutover};
 use crate::{FlowError, Session, phase::abandoned};
 
 /// Goes on with any plan but a rotation.
@@ -31,16 +31,16 @@ pub struct Ending {
     pub damaged: bool,
     /// What it has not done yet can be given up, and planned anew.
     #[serde(skip)]
-    pub can_be_given_up: bool,
+    pub can_be_abandoned: bool,
 }
 
 impl Ending {
     fn resume(kind: RunKind, command: impl Into<String>) -> Self {
-        Self { kind, command: command.into(), damaged: false, can_be_given_up: false }
+        Self { kind, command: command.into(), damaged: false, can_be_abandoned: false }
     }
 
     fn of_damaged(kind: RunKind) -> Self {
-        Self { damaged: true, can_be_given_up: true, ..Self::resume(kind, "honey apply --abandon") }
+        Self { damaged: true, can_be_abandoned: true, ..Self::resume(kind, "honey apply --abandon") }
     }
 
     /// For people: the command and what it does.
@@ -50,7 +50,7 @@ impl Ending {
                 "nobody can go on from its journal: `{}` sets it aside, and the next plan finds what exists by its marks",
                 self.command
             ),
-            false if self.can_be_given_up => {
+            false if self.can_be_abandoned => {
                 let when = match self.kind {
                     RunKind::Cutover => "where something has to be deployed before that",
                     _ => "where its plan itself is wrong",
@@ -77,11 +77,11 @@ pub async fn ending(store: &dyn StateStore, run: &str) -> Ending {
             ledger => {
                 let command = ledger.ok().and_then(|ledger| ledger.plan().map(command_of));
                 let command = command.unwrap_or_else(|| RESUME.to_owned());
-                Ending { can_be_given_up: true, ..Ending::resume(kind, command) }
+                Ending { can_be_abandoned: true, ..Ending::resume(kind, command) }
             }
         },
         (RunKind::Cutover, command) => Ending {
-            can_be_given_up: is_settled(store).await,
+            can_be_abandoned: is_settled(store).await,
             // Earlier releases did not write it down, and where it stands the state says.
             ..Ending::resume(kind, command.unwrap_or_else(|| cutover::RESUME.to_owned()))
         },
@@ -151,7 +151,7 @@ pub(crate) async fn abandon(session: &Session, run: &str, why: &str) -> Result<(
             uncordon(session, &plan.instance, &ledger).await;
         }
     }
-    Ok(Box::pin(given_up::set_aside(session, run, why)).await?)
+    Ok(Box::pin(abandoned_run::set_aside(session, run, why)).await?)
 }
 
 /// Opens the nodes that a run had cordoned for as long as it worked on them. The next run would take them for cordoned by

@@ -41,7 +41,7 @@ pub(crate) fn check<'a>(
         }
     }
     // Taints may keep pods off the machines that cannot run them.
-    let is_said = |unfit: &Unfit| *unfit == Unfit::Everywhere || config.cluster.agent.taints.is_empty();
+    let is_reported = |unfit: &Unfit| *unfit == Unfit::Everywhere || config.cluster.agent.taints.is_empty();
     let finding = |((image, unfit), users): ((&Built, Unfit), Vec<String>)| {
         let tagged = visible(&image.tagged, 160);
         let platforms = visible(&image.platforms.join(", "), 160);
@@ -73,7 +73,7 @@ pub(crate) fn check<'a>(
             }
         }
     };
-    found.into_iter().filter(|((_, unfit), _)| is_said(unfit)).map(finding).collect()
+    found.into_iter().filter(|((_, unfit), _)| is_reported(unfit)).map(finding).collect()
 }
 
 fn joined<'a>(processors: impl IntoIterator<Item = &'a String>) -> String {

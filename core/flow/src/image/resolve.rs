@@ -67,10 +67,10 @@ pub(crate) async fn exact<'a>(
     let mut known = session.images.0.lock().await;
     let mut new = wanted.clone();
     // Some are what the registry made of a tag just now.
-    let is_told = |text: &String| {
+    let is_pinned = |text: &String| {
         known.values().any(|one| matches!(one, Resolved::Pinned { image, .. } if image == text))
     };
-    new.retain(|text, _| !known.contains_key(text) && !is_told(text));
+    new.retain(|text, _| !known.contains_key(text) && !is_pinned(text));
     let asked: Vec<(String, Resolved)> = stream::iter(new)
         .map(|(text, reference)| async move {
             let resolved = match ask(session, &reference).await {

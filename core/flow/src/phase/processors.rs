@@ -94,8 +94,8 @@ async fn processors(
         let known = known.or_else(|| of_size(session, &configured.plugin, &node, sizes));
         let Some(known) = known else {
             // One that was looked at and is not there yet, or silent: nobody knows what it will be.
-            let is_looked_at = observed.resources.contains_key(&host);
-            return if is_looked_at { None } else { of_cluster(session, instance).await };
+            let is_observed = observed.resources.contains_key(&host);
+            return if is_observed { None } else { of_cluster(session, instance).await };
         };
         all.insert(known);
     }

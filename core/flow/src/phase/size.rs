@@ -292,14 +292,14 @@ fn lists_no_sizes(name: &str, instance: &Instance) -> Diagnostic {
 
 #[cfg(test)]
 mod tests {
-    use honey_model::{Needs, Place, Size, SizeFields};
+    use honey_model::{Availability, Needs, Size, SizeFields};
     use serde_json::{Value, json};
 
     use super::{fitting, regions};
 
     #[test]
     fn a_machine_comes_to_no_region_that_nobody_named() {
-        let place = |region: &str| Place { region: region.to_owned(), available: true, price: None };
+        let place = |region: &str| Availability { region: region.to_owned(), available: true, price: None };
         let size = |name: &str, memory_mib: u64, places: &[&str]| Size {
             name: name.to_owned(),
             cpus: 2,

@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use super::{
     access::pull,
-    secret_place::{Place, brought, places},
+    secret_use::{SecretUse, brought, places},
     secrets::places_of_all,
 };
 use crate::{FlowError, Session};
@@ -94,7 +94,7 @@ async fn take_back(
     holder: &str,
     state: &State,
     name: &SecretName,
-    places: &[Place],
+    places: &[SecretUse],
 ) -> Result<Option<Diagnostic>, Fault> {
     let mut hidden = None;
     for place in places.iter().filter(|place| place.may_have(state, holder, name.as_str())) {
@@ -111,11 +111,11 @@ async fn take_back(
 }
 
 /// Generated secrets that are not kept, with the places where a cluster may have them.
-async fn lost(session: &Session, desired: Option<&Desired>) -> Vec<(SecretName, Vec<Place>)> {
+async fn lost(session: &Session, desired: Option<&Desired>) -> Vec<(SecretName, Vec<SecretUse>)> {
     let mut lost = Vec::new();
     for (name, source) in &session.config.secrets {
         let mut places = places(&session.config, name);
-        let known: Vec<String> = places.iter().map(Place::path).collect();
+        let known: Vec<String> = places.iter().map(SecretUse::path).collect();
         let others = desired.into_iter().flat_map(|desired| brought(desired, name));
         places.extend(others.filter(|place| !known.contains(&place.path())));
         if !matches!(source.origin(), Some(SecretOrigin::Generate(_))) || places.is_empty() {
@@ -203,7 +203,7 @@ fn not_there(active: &Active, name: &str, place: &str) -> Diagnostic {
     Diagnostic::error(codes::SECRET_NOT_TAKEN, text).with_help(help).at(path_of(&["secrets", name]))
 }
 
-fn is_hidden(holder: &str, name: &SecretName, place: &Place) -> Diagnostic {
+fn is_hidden(holder: &str, name: &SecretName, place: &SecretUse) -> Diagnostic {
     let text = format!(
         "`{name}` was generated and is not kept here any more; the cluster of `{holder}` has it within {}, and honey cannot tell \
          which part of that it is",

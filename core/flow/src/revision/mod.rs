@@ -112,7 +112,7 @@ pub(crate) async fn before_current(session: &Session, instance: &str) -> Result<
 ///
 /// # Errors
 /// Where the state's home cannot be read.
-pub(crate) async fn before_given_up(session: &Session, instance: &str) -> Result<Option<u64>, Fault> {
+pub(crate) async fn before_abandoned(session: &Session, instance: &str) -> Result<Option<u64>, Fault> {
     let state = session.state().await?;
     // A rollback that was given up is brought to its end.
     if state.rolled_back.contains_key(instance) || !abandoned::is_any(&state, instance) {

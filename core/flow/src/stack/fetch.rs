@@ -8,7 +8,7 @@ use honey_model::{
     Address, Diagnostic, Digest, Fault, FaultClass, ImageReference, Severity, codes, text::visible,
 };
 
-use super::remote::{Place, Remote, archive};
+use super::remote::{Location, Remote, archive};
 use crate::{
     FlowError, Session,
     image::accounts::{Accounts, registry},
@@ -64,7 +64,7 @@ pub fn not_fetched(session: &Session) -> Option<Diagnostic> {
     };
     let (at, source) = sources(&mut stack).find(|(_, source)| is_missing(source))?;
     let text = format!("the stack was not looked into: `{}` is not fetched yet", visible(source, 200));
-    let finding = Diagnostic::new(Severity::Note, codes::SOURCE_NOT_LOOKED_INTO, text);
+    let finding = Diagnostic::new(Severity::Note, codes::SOURCE_NOT_INSPECTED, text);
     Some(finding.with_help("`honey plan` fetches it").at(at))
 }
 
@@ -86,7 +86,7 @@ async fn folder(session: &Session, source: &str, remote: &Remote) -> Result<Path
         }
     };
     let (archive, folder) = match &remote.place {
-        Place::Registry(reference) => {
+        Location::Registry(reference) => {
             let accounts = accounts(session, source, reference)?;
             let name = reference.to_string();
             let digits = Digest::of_bytes(name.as_bytes());
@@ -113,7 +113,7 @@ async fn folder(session: &Session, source: &str, remote: &Remote) -> Result<Path
             }
             (bytes, folder)
         }
-        Place::Repository { address, chart, version } => {
+        Location::Repository { address, chart, version } => {
             let archive = pull_chart(address, chart, version).map_err(FlowError::refused)?;
             let folder = is_meant(&archive)?;
             (archive, folder)

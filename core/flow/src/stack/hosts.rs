@@ -32,11 +32,11 @@ impl Hosts {
             let (user, place) = authority.rsplit_once('@').unwrap_or(("", authority));
             let (host, port) = place.split_once(':').unwrap_or((place, ""));
             let label = before.trim_end_matches(':').to_ascii_lowercase();
-            let is_said = label == "-h" || BEFORE.iter().any(|end| label.ends_with(end));
+            let is_labeled = label == "-h" || BEFORE.iter().any(|end| label.ends_with(end));
             // `nc -z db 5432`
             let is_port = is_number(word) && (earlier == "nc" || earlier.starts_with('-'));
             let host = if is_port { before } else { host };
-            let is_host = is_port || is_said || !scheme.is_empty() || !user.is_empty() || is_number(port);
+            let is_host = is_port || is_labeled || !scheme.is_empty() || !user.is_empty() || is_number(port);
             if is_host && is_object_name(host) {
                 let found = if scheme.starts_with("http") { &mut self.pages } else { &mut self.served };
                 found.insert(host.to_owned());

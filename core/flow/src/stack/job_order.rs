@@ -157,7 +157,7 @@ impl View<'_> {
             "where it does, the annotation `{PHASE}: storage` of {other} puts that first, or `{PHASE}: resources` of {job} that last; \
              where it does not, `{PHASE}: jobs` of {job} says so"
         );
-        Diagnostic::warning(codes::JOB_ORDER_NOT_SAID, text).with_help(help).at("stack")
+        Diagnostic::warning(codes::JOB_ORDER_UNSPECIFIED, text).with_help(help).at("stack")
     }
 
     fn may_be_its_application(&self, job: usize, set: usize) -> Diagnostic {
@@ -168,7 +168,7 @@ impl View<'_> {
             "where {job} is its migration, the annotation `{PHASE}: workloads` of {set} has that wait; where the Job needs it, \
              `{PHASE}: storage` says so"
         );
-        Diagnostic::warning(codes::JOB_ORDER_NOT_SAID, text).with_help(help).at("stack")
+        Diagnostic::warning(codes::JOB_ORDER_UNSPECIFIED, text).with_help(help).at("stack")
     }
 }
 

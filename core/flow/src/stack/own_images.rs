@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_catalogue::{Catalogue, RenderedObject};
 use honey_model::{Diagnostic, ImageReference, codes, text::visible};
-use honey_rules::images::{Place, places, put};
+use honey_rules::images::{ImageField, places, put};
 use serde_json::Value;
 
 use super::own::nothing;
@@ -17,7 +17,7 @@ type Replaced = BTreeMap<String, BTreeSet<String>>;
 
 /// What `[stack.images]` may call the image in a place, in the order in which it counts: the container's name, and the
 /// image's own without its tag, whole or the end of it.
-fn names(place: &Place) -> Vec<String> {
+fn names(place: &ImageField) -> Vec<String> {
     let image = ImageReference::parse(&place.text).ok();
     let repository = image.as_ref().map(ImageReference::repository).unwrap_or_default();
     let whole = image.as_ref().map(ImageReference::name).unwrap_or_default();
@@ -117,14 +117,14 @@ fn replace<'a>(
 /// container; where containers with other images are called so too, its own as short as it is the only one. One that differs
 /// from others in its tag alone may have no name for itself, and is left out.
 pub(super) fn as_they_are<'a>(objects: impl Iterator<Item = &'a Value>) -> BTreeMap<String, String> {
-    let all: Vec<Place> = objects.flat_map(places).filter(|place| place.certain).collect();
+    let all: Vec<ImageField> = objects.flat_map(places).filter(|place| place.certain).collect();
     let mut called: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
     for place in &all {
         for name in names(place) {
             called.entry(name).or_default().insert(&place.text);
         }
     }
-    let one = |place: &Place| {
+    let one = |place: &ImageField| {
         let names = names(place);
         let mut short_first = names.iter().take(1).chain(names.iter().rev());
         let name = short_first.find(|name| called.get(*name).is_some_and(|images| images.len() == 1))?;

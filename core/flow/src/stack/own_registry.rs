@@ -49,7 +49,7 @@ mod tests {
     use super::check;
 
     /// What is said where the stack has an image, and an `Ingress` for `git.elsewhere.example`.
-    fn told(image: &str, mirrors: &Value) -> usize {
+    fn reported(image: &str, mirrors: &Value) -> usize {
         let registry = json!({ "host": "git.shop.example", "plugin": "images", "mirrors": mirrors });
         let config: Config = serde_json::from_value(json!({
             "version": 1, "project": { "name": "shop" }, "registries": { "own": registry },
@@ -81,9 +81,9 @@ mod tests {
     #[test]
     fn a_registry_that_the_cluster_serves_is_told_of_unless_there_is_a_mirror() {
         let none = json!([]);
-        assert_eq!(told("git.shop.example/shop/web:1", &none), 1, "a public name");
-        assert_eq!(told("git.elsewhere.example:5000/shop/web:1", &none), 1, "a name of the stack alone");
-        assert_eq!(told("ghcr.io/shop/web:1", &none) + told("web:1", &none), 0);
-        assert_eq!(told("git.shop.example/shop/web:1", &json!(["https://mirror.example"])), 0);
+        assert_eq!(reported("git.shop.example/shop/web:1", &none), 1, "a public name");
+        assert_eq!(reported("git.elsewhere.example:5000/shop/web:1", &none), 1, "a name of the stack alone");
+        assert_eq!(reported("ghcr.io/shop/web:1", &none) + reported("web:1", &none), 0);
+        assert_eq!(reported("git.shop.example/shop/web:1", &json!(["https://mirror.example"])), 0);
     }
 }

@@ -157,8 +157,8 @@ fn read(objects: &[RenderedObject], main: &str) -> Proposal {
 }
 
 /// Where the application is. Others of its objects may have to be elsewhere: settings of the cluster's own parts, or what tells a
-/// monitoring of it. `told` is where those are that name none.
-fn namespace_of(objects: &[RenderedObject], told: &str) -> String {
+/// monitoring of it. `requested` is where those are that name none.
+fn namespace_of(objects: &[RenderedObject], requested: &str) -> String {
     let makes_pods = |entry: &RenderedObject| pod_of(&entry.object).is_some();
     let has_pods = objects.iter().any(makes_pods);
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -169,9 +169,10 @@ fn namespace_of(objects: &[RenderedObject], told: &str) -> String {
         }
     }
     // Kubernetes keeps these names for itself. Of two others with as many, the one that is said nowhere has to be said here.
-    let weight =
-        |(namespace, count): &(&str, usize)| (!namespace.starts_with("kube-"), *count, *namespace == told);
-    counts.into_iter().max_by_key(weight).map_or(told, |(namespace, _)| namespace).to_owned()
+    let weight = |(namespace, count): &(&str, usize)| {
+        (!namespace.starts_with("kube-"), *count, *namespace == requested)
+    };
+    counts.into_iter().max_by_key(weight).map_or(requested, |(namespace, _)| namespace).to_owned()
 }
 
 /// By the group of an operator what stands behind the name of its object in those of the Secrets that it makes; where that

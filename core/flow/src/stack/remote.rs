@@ -15,7 +15,7 @@ const INSIDE: &str = "//";
 /// A source elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Remote {
-    pub(super) place: Place,
+    pub(super) place: Location,
     /// `sha256:…`: of its manifest in a registry, of the archive in a repository.
     pub(super) digest: Option<String>,
     /// The folder in it that is meant, such as one of several overlays; none: the whole.
@@ -24,7 +24,7 @@ pub(super) struct Remote {
 
 /// Where it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Location {
     Registry(ImageReference),
     Repository { address: String, chart: String, version: String },
 }
@@ -49,7 +49,7 @@ impl Remote {
                 }
                 let reference = ImageReference::parse(name).map_err(|error| wrong(&error.to_string()))?;
                 let digest = reference.digest().map(str::to_owned);
-                Self { place: Place::Registry(reference), digest, inside: inside.map(str::to_owned) }
+                Self { place: Location::Registry(reference), digest, inside: inside.map(str::to_owned) }
             }
             "https" | "http" => repository(source).ok_or_else(|| wrong("it names no chart and version"))?,
             _ => return Err(wrong("honey fetches nothing from there")),
@@ -102,7 +102,11 @@ fn repository(source: &str) -> Option<Remote> {
     };
     let is_whole = is_word(chart) && is_word(version) && !address.split_once("://")?.1.is_empty();
     let (address, chart, version) = (address.to_owned(), chart.to_owned(), version.to_owned());
-    is_whole.then_some(Remote { place: Place::Repository { address, chart, version }, digest, inside: None })
+    is_whole.then_some(Remote {
+        place: Location::Repository { address, chart, version },
+        digest,
+        inside: None,
+    })
 }
 
 #[derive(Deserialize)]
@@ -143,7 +147,7 @@ mod tests {
     use honey_model::{Diagnostic, Digest};
     use serde_json::{Value, json};
 
-    use super::{Place, Remote, archive, as_written};
+    use super::{Location, Remote, archive, as_written};
 
     #[test]
     fn sources_elsewhere_are_told_from_folders_and_read_with_their_digest() {
@@ -156,7 +160,9 @@ mod tests {
         assert_eq!(artifact.folder(), Some("a".repeat(64).as_str()));
         assert_eq!(read("oci://ghcr.io/shop/stack:1.2").folder(), None);
         let chart = read(&format!("https://charts.example.com:8443/stable/redis:19.0.1@{digest}"));
-        let Place::Repository { address, chart: name, version } = &chart.place else { panic!("{chart:?}") };
+        let Location::Repository { address, chart: name, version } = &chart.place else {
+            panic!("{chart:?}")
+        };
         assert_eq!(
             [address.as_str(), name.as_str(), version.as_str()],
             ["https://charts.example.com:8443/stable", "redis", "19.0.1"]

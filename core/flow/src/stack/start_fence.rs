@@ -171,8 +171,8 @@ async fn image_commands(
             None => new.push(image),
         }
     }
-    let told = commands(session, new).await;
-    known.extend(told);
+    let from_registry = commands(session, new).await;
+    known.extend(from_registry);
     known
 }
 
@@ -266,8 +266,8 @@ mod tests {
         let mut world = World::default();
         let session = session(&mut world, true);
         let mut fenced = of_image("r.io", "a");
-        let told = ImageCommand { entrypoint: vec!["/worker".to_owned()], cmd: Vec::new() };
-        start_fence::put(&mut fenced, NAME, |_| Ok(told.clone())).unwrap();
+        let from_registry = ImageCommand { entrypoint: vec!["/worker".to_owned()], cmd: Vec::new() };
+        start_fence::put(&mut fenced, NAME, |_| Ok(from_registry.clone())).unwrap();
         let state = applied(&fenced);
         assert_eq!(put(&session, of_image("r.io", "a"), &state).await.unwrap().0, fenced);
         assert!(world.script.calls().is_empty(), "nobody is asked");

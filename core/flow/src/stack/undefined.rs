@@ -120,20 +120,20 @@ mod tests {
     #[test]
     fn a_kind_is_undefined_where_nothing_in_the_stack_may_bring_it() {
         let monitor = object("monitoring.coreos.com/v1", "ServiceMonitor", json!({}));
-        let is_told = |other: &Value| !undefined(&[&monitor, other]).is_empty();
+        let is_reported = |other: &Value| !undefined(&[&monitor, other]).is_empty();
         let rule = |verb: &str| {
             let rule = json!({ "apiGroups": ["apiextensions.k8s.io"], "resources": ["*"], "verbs": [verb] });
             object("rbac.authorization.k8s.io/v1", "ClusterRole", json!({ "rules": [rule] }))
         };
-        assert!(is_told(&object("traefik.io/v1alpha1", "IngressRoute", json!({}))));
-        assert!(is_told(&rule("get")));
+        assert!(is_reported(&object("traefik.io/v1alpha1", "IngressRoute", json!({}))));
+        assert!(is_reported(&rule("get")));
         let names = json!({ "group": "monitoring.coreos.com", "names": { "kind": "ServiceMonitor" } });
         for brings in [
             object("apiextensions.k8s.io/v1", "CustomResourceDefinition", json!({ "spec": names })),
             object("helm.cattle.io/v1", "HelmChart", json!({})),
             rule("create"),
         ] {
-            assert!(!is_told(&brings), "{brings}");
+            assert!(!is_reported(&brings), "{brings}");
         }
     }
 }

@@ -271,12 +271,12 @@ async fn a_cluster_that_has_not_seen_yet_that_its_worker_is_stopped_may_start_on
     let mut worker = north.object(&Shop::worker()).unwrap();
     worker["metadata"]["generation"] = json!(2);
     north.put(&worker);
-    let looked_at = async {
+    let observer = async {
         tokio::time::sleep(Duration::from_mins(3)).await;
         assert!(!shop.world.store.state().active.may_run_singletons("south"));
         north.controllers_work(true);
     };
-    let (moved, ()) = tokio::join!(cut_over(&shop), looked_at);
+    let (moved, ()) = tokio::join!(cut_over(&shop), observer);
     assert_eq!(moved.unwrap().active, "south");
     assert_eq!(shop.cluster("south").pods(&Shop::worker()), 1);
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
@@ -309,7 +309,7 @@ async fn what_follows_the_end_of_a_slow_worker_has_its_time_too() {
     let shop = Shop::new(1);
     takes_long_to_end(&shop).await;
     let north = shop.cluster("north");
-    let looked_at = async {
+    let observer = async {
         tokio::time::sleep(Duration::from_mins(5)).await;
         north.controllers_work(false);
         let mut worker = north.object(&Shop::worker()).unwrap();
@@ -319,7 +319,7 @@ async fn what_follows_the_end_of_a_slow_worker_has_its_time_too() {
         assert_eq!(workers(&shop), (0, 0));
         north.controllers_work(true);
     };
-    let (moved, ()) = tokio::join!(cut_over(&shop), looked_at);
+    let (moved, ()) = tokio::join!(cut_over(&shop), observer);
     assert_eq!(moved.unwrap().active, "south");
     assert_all_is_at(&shop, "south");
 }

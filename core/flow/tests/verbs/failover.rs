@@ -144,8 +144,9 @@ async fn a_name_whose_place_is_taken_is_told_before_a_failover_and_the_others_mo
     shop.world.script.before("driver names", "read", "dns/shop.example/A/www").always().fail(taken);
     let session = process(&shop.world, &shop.config);
     let (_, score) = cutover::prepare_failover(&session, "south").await.unwrap();
-    let is_told = |one: &Diagnostic| one.code == "HNY0816" && one.summary.contains("a CNAME stands there");
-    assert!(score.is_clean() && score.warnings.iter().any(is_told), "{score:#?}");
+    let is_reported =
+        |one: &Diagnostic| one.code == "HNY0816" && one.summary.contains("a CNAME stands there");
+    assert!(score.is_clean() && score.warnings.iter().any(is_reported), "{score:#?}");
     assert_eq!(fail_over(&shop).await.unwrap().active, "south");
     assert_eq!(shop.cluster("south").pods(&Shop::worker()), 1);
     assert_eq!(shop.names.name("api.shop.example"), ["192.0.2.21"]);
@@ -160,9 +161,9 @@ async fn names_that_somebody_led_to_another_page_move_with_the_rest() {
     source_is_cut_off(&shop);
     let session = process(&shop.world, &shop.config);
     let (_, score) = cutover::prepare_failover(&session, "south").await.unwrap();
-    let is_told =
+    let is_reported =
         |one: &Diagnostic| one.code == "HNY0816" && one.summary.contains("www.shop.example (203.0.113.9)");
-    assert!(score.is_clean() && score.warnings.iter().any(is_told), "{score:#?}");
+    assert!(score.is_clean() && score.warnings.iter().any(is_reported), "{score:#?}");
     assert_eq!(fail_over(&shop).await.unwrap().active, "south");
     assert_moved(&shop);
 }

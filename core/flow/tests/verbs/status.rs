@@ -75,16 +75,16 @@ async fn the_doctor_misses_what_the_stack_needs() {
     let secrets = json!({ "app": { "data": { "KEY": "${secret:key}" } } });
     let stack = json!({ "source": "/nowhere", "namespace": "shop", "secrets": secrets });
     shop.config.stack = serde_json::from_value(stack).unwrap();
-    let told = async || {
+    let reported = async || {
         let session = process(&shop.world, &shop.config);
         let instances = ["north", "south"].map(|name| (name.to_owned(), session.clone()));
         let checks = doctor(&session, &instances, &Tokens::new()).await;
         let of_secrets = checks.into_iter().filter(|check| check.subject == "secrets");
         of_secrets.map(|check| check.code).collect::<Vec<_>>()
     };
-    assert!(told().await.is_empty());
+    assert!(reported().await.is_empty());
     shop.world.script.before("secrets", "check", "key").always().fail(for_good());
-    assert_eq!(told().await, [Some(Code::read("fake::for-good"))], "once for all instances");
+    assert_eq!(reported().await, [Some(Code::read("fake::for-good"))], "once for all instances");
 }
 
 #[tokio::test(start_paused = true)]

@@ -109,7 +109,7 @@ mod tests {
         };
         let (came, ()) = tokio::join!(node.come_back(&connections, &context, "1"), starts);
         came.unwrap();
-        let looks = world.script.objects("host 192.0.2.1", "facts").len();
-        assert!((10..100).contains(&looks), "{looks}");
+        let reads = world.script.objects("host 192.0.2.1", "facts").len();
+        assert!((10..100).contains(&reads), "{reads}");
     }
 }

@@ -200,8 +200,11 @@ impl Kind for KubeObject {
         }
         if effective.autoscaled {
             // A number that the manifest has no more is a change, though it stays: honey gives it up.
-            let said = desired.object["spec"].get("replicas");
-            replicas::say(&mut attributes["object"], said.or(effective.object["spec"].get("replicas")));
+            let declared = desired.object["spec"].get("replicas");
+            replicas::declare(
+                &mut attributes["object"],
+                declared.or(effective.object["spec"].get("replicas")),
+            );
         } else if desired.singleton && runs(&desired.object) && !runs(&live) {
             // An apply starts it, also where the manifest does not speak of the field by which somebody stopped it.
             attributes["object"] = singleton::as_wanted(attributes["object"].take(), &live);
@@ -255,8 +258,8 @@ impl Kind for KubeObject {
         // An autoscaler scales kinds without pods of their own, too.
         let has_pods =
             ["template", "replicas"].iter().any(|field| desired.object["spec"].get(field).is_some());
-        let looked_at = adopts || is_job || desired.singleton || desired.autoscaled || has_pods;
-        let live = if looked_at { get(context, cluster.as_ref(), &name).await? } else { None };
+        let needs_live = adopts || is_job || desired.singleton || desired.autoscaled || has_pods;
+        let live = if needs_live { get(context, cluster.as_ref(), &name).await? } else { None };
         let failed = live.as_ref().is_some_and(|live| facts::failed_job(live).is_some());
         if request.action == ApplyAction::Replace || failed {
             cluster.delete(context, &name).await?;
@@ -272,7 +275,7 @@ impl Kind for KubeObject {
         if let Some(live) = live.as_ref().filter(|_| request.action != ApplyAction::Replace) {
             facts::keep_pulled(&mut effective.object, live);
             if effective.autoscaled {
-                replicas::give_up(context, cluster.as_ref(), &name, &mut effective.object).await?;
+                replicas::release(context, cluster.as_ref(), &name, &mut effective.object).await?;
             }
         }
         let mut owners = shown_owners(request);

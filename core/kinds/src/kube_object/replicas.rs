@@ -24,8 +24,8 @@ pub(super) async fn are_autoscaled(
 ) -> Result<bool, Fault> {
     let object = &desired.object;
     let Some(live) = live.filter(|_| !desired.singleton) else { return Ok(false) };
-    let is_said = object["spec"].get("replicas").is_some();
-    let may_be = if is_said { scaled_by_others(live) } else { given_up(live).is_some() };
+    let is_declared = object["spec"].get("replicas").is_some();
+    let may_be = if is_declared { scaled_by_others(live) } else { released(live).is_some() };
     if !may_be || desired.autoscaled {
         return Ok(may_be);
     }
@@ -50,11 +50,11 @@ fn goes(state: Option<&State>, instance: &str, autoscaler: &Value) -> bool {
 
 /// Has a wanted object leave the number as it is: it says it as long as honey owns it, and nothing afterwards.
 pub(super) fn leave(object: &mut Value, live: &Value) {
-    say(object, live["spec"].get("replicas").filter(|_| given_up(live).is_some()));
+    declare(object, live["spec"].get("replicas").filter(|_| released(live).is_some()));
 }
 
 /// Has an object say this number, or none.
-pub(super) fn say(object: &mut Value, number: Option<&Value>) {
+pub(super) fn declare(object: &mut Value, number: Option<&Value>) {
     let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) else { return };
     match number {
         Some(number) => drop(spec.insert("replicas".to_owned(), number.clone())),
@@ -67,7 +67,7 @@ pub(super) fn say(object: &mut Value, number: Option<&Value>) {
 ///
 /// # Errors
 /// Where the cluster does not answer, or others change the object all the time.
-pub(super) async fn give_up(
+pub(super) async fn release(
     context: &CallContext,
     cluster: &dyn Cluster,
     name: &ObjectName,
@@ -77,18 +77,18 @@ pub(super) async fn give_up(
         return Ok(());
     }
     let mut retry = ConflictRetry::default();
-    while let Some(patch) = cluster.get(context, name).await?.as_ref().and_then(given_up) {
+    while let Some(patch) = cluster.get(context, name).await?.as_ref().and_then(released) {
         match cluster.merge_patch(context, name, &patch).await {
             Ok(()) => break,
             Err(fault) => retry.again(fault)?,
         }
     }
-    say(object, None);
+    declare(object, None);
     Ok(())
 }
 
 /// What takes the number out of honey's fields; none where it is not among those that it applied.
-fn given_up(live: &Value) -> Option<Value> {
+fn released(live: &Value) -> Option<Value> {
     let mut owners = live["metadata"]["managedFields"].clone();
     let mut was_ours = false;
     for entry in owners.as_array_mut()? {
@@ -118,7 +118,7 @@ fn scaled_by_others(live: &Value) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{given_up, leave, scaled_by_others};
+    use super::{leave, released, scaled_by_others};
 
     fn live(manager: &str, operation: &str, subresource: &str) -> Value {
         let fields = json!({"f:spec": {"f:replicas": {}, "f:template": {}}});
@@ -138,12 +138,12 @@ mod tests {
     #[test]
     fn honey_leaves_the_number_that_it_applied_and_owns_everything_else_on() {
         let ours = live("honey", "Apply", "");
-        let patch = given_up(&ours).unwrap();
+        let patch = released(&ours).unwrap();
         let owners = patch["metadata"]["managedFields"].as_array().unwrap();
         assert_eq!(owners[0]["fieldsV1"], json!({"f:spec": {"f:template": {}}}));
         assert_eq!(patch["metadata"]["resourceVersion"], "7");
         let theirs = live("k3s", "Update", "scale");
-        assert_eq!(given_up(&theirs), None);
+        assert_eq!(released(&theirs), None);
         for (live, left) in [(ours, json!({"replicas": 3})), (theirs, json!({}))] {
             let mut wanted = json!({"spec": {"replicas": 1}});
             leave(&mut wanted, &live);

@@ -123,7 +123,7 @@ impl State {
             let time = now_text();
             let writer =
                 Writer { manager: "k3s", time: &time, subresource: None, schema: kind.schema.root() };
-            ownership::book(self.objects.get(&key).map(Arc::as_ref), &mut object, &writer);
+            ownership::record_update(self.objects.get(&key).map(Arc::as_ref), &mut object, &writer);
         }
         self.commit(&kind, &key, object, false).ok()?;
         Some(key)

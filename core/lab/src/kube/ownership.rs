@@ -138,7 +138,7 @@ fn prune(object: &mut Value, before: &FieldSet, kept: &FieldSet, schema: &Node) 
 }
 
 /// Records a write other than apply: what changed between `before` and `after` is the writer's now.
-pub(super) fn book(before: Option<&Value>, after: &mut Value, writer: &Writer<'_>) {
+pub(super) fn record_update(before: Option<&Value>, after: &mut Value, writer: &Writer<'_>) {
     let none = json!({});
     let before = before.unwrap_or(&none);
     let mut change = fields::difference(before, after, writer.schema);
@@ -195,7 +195,7 @@ mod tests {
 
     use serde_json::{Value, json};
 
-    use super::{Writer, apply, book};
+    use super::{Writer, apply, record_update};
     use crate::kube::schema::{Node, built_in};
 
     static DEPLOYMENT: LazyLock<Node> = LazyLock::new(|| built_in::of("apps", "Deployment"));
@@ -224,7 +224,7 @@ mod tests {
         let first = apply(None, &config(1, None), false, &writer("honey")).ok().unwrap();
         let mut scaled = first.clone();
         scaled["spec"]["replicas"] = json!(5);
-        book(Some(&first), &mut scaled, &writer("kubectl-scale"));
+        record_update(Some(&first), &mut scaled, &writer("kubectl-scale"));
         let conflicts = apply(Some(&scaled), &config(2, None), false, &writer("honey")).err().unwrap();
         assert_eq!(conflicts.len(), 1);
         assert_eq!(conflicts[0].field, ".spec.replicas");

@@ -139,7 +139,7 @@ pub(super) fn create(state: &mut State, call: &Call, target: &Target) -> Result<
         return Err(Refusal::exists(&target.kind, &name));
     }
     let (manager, time) = (call.manager(), now_text());
-    ownership::book(None, &mut object, &writer(&manager, &time, target));
+    ownership::record_update(None, &mut object, &writer(&manager, &time, target));
     admitted(
         state,
         &Write { kind: &target.kind, subresource: None, key: &key, before: None, deletion: None },
@@ -203,7 +203,7 @@ fn finish_write(
     mut after: Value,
 ) -> Result<ApiResponse, Refusal> {
     let (manager, time) = (call.manager(), now_text());
-    ownership::book(Some(before), &mut after, &writer(&manager, &time, target));
+    ownership::record_update(Some(before), &mut after, &writer(&manager, &time, target));
     let subresource = target.subresource.as_deref();
     admitted(
         state,
@@ -428,7 +428,7 @@ pub(super) fn write_unasked(
 ) -> Result<(), Refusal> {
     read_as(kind, &mut object).map_err(Refusal::bad)?;
     let before = state.objects.get(key).cloned();
-    ownership::book(before.as_deref(), &mut object, writer);
+    ownership::record_update(before.as_deref(), &mut object, writer);
     state.commit(kind, key, object, false).map(|_| ())
 }
 

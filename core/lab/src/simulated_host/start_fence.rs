@@ -69,8 +69,8 @@ fn value<'a>(file: &'a [u8], key: &str) -> Option<&'a str> {
 /// Whether a vendor says either of the two for every name below this one.
 pub(super) fn hears(resolvers: &[Weak<dyn Vendor>], name: &str) -> bool {
     let below = format!("*.{name}");
-    let mut said = resolvers.iter().filter_map(Weak::upgrade).flat_map(|vendor| vendor.leads_to(&below));
-    said.any(|address| [FENCED, MAY_START].contains(&address))
+    let mut resolved = resolvers.iter().filter_map(Weak::upgrade).flat_map(|vendor| vendor.leads_to(&below));
+    resolved.any(|address| [FENCED, MAY_START].contains(&address))
 }
 
 /// By its own records, else by those that stand for every name beside it. A name that is missing fences nothing.

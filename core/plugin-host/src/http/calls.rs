@@ -19,17 +19,18 @@ pub struct CallCount {
 
 /// The book of sent requests.
 #[derive(Default)]
-pub(crate) struct CallBook(Mutex<BTreeMap<(String, String, String), u64>>);
+pub(crate) struct CallCounts(Mutex<BTreeMap<(String, String, String), u64>>);
 
-impl CallBook {
+impl CallCounts {
     pub(crate) fn note(&self, plugin: &str, method: &str, path: &str) {
         let key = (plugin.to_owned(), method.to_owned(), template(path));
         *self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner).entry(key).or_default() += 1;
     }
 
     pub(crate) fn all(&self) -> Vec<CallCount> {
-        let book = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        book.iter()
+        let counted = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        counted
+            .iter()
             .map(|((plugin, method, path), count)| CallCount {
                 plugin: plugin.clone(),
                 method: method.clone(),

@@ -38,7 +38,7 @@ pub(crate) struct Client {
     plain: OnceLock<Result<reqwest::Client, String>>,
     secure: OnceLock<Result<reqwest::Client, String>>,
     pub(crate) buckets: rate::Buckets,
-    pub(crate) calls: calls::CallBook,
+    pub(crate) calls: calls::CallCounts,
 }
 
 impl Client {
@@ -48,7 +48,7 @@ impl Client {
             plain: OnceLock::new(),
             secure: OnceLock::new(),
             buckets: rate::Buckets::default(),
-            calls: calls::CallBook::default(),
+            calls: calls::CallCounts::default(),
         }
     }
 

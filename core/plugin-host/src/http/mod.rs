@@ -117,7 +117,7 @@ pub(crate) async fn send(state: &mut CallState, request: Request) -> Result<Resp
     };
     // What was seen before a change, or while it was made, may not be so after it.
     let reads = matches!(ready.method, Method::GET | Method::HEAD);
-    let forget = || core.cache.lock().unwrap_or_else(PoisonError::into_inner).forget_seen();
+    let forget = || core.cache.lock().unwrap_or_else(PoisonError::into_inner).forget_observed();
     if !reads {
         forget();
     }

@@ -62,8 +62,8 @@ fn a_setting_that_left_honeys_file_is_what_it_was_before() {
     assert_eq!(load("vm.swappiness = 10\n", "60\n"), [(0, true)]);
     assert_eq!(load("vm.swappiness = 20\n", "10\n"), [(0, true)]);
     assert_eq!(load("", "20\n"), [(0, true)]);
-    let told = std::fs::read_to_string(here.join("told")).unwrap();
-    assert_eq!(told.lines().last(), Some("-q -w vm.swappiness=60"), "{told}");
+    let arguments = std::fs::read_to_string(here.join("told")).unwrap();
+    assert_eq!(arguments.lines().last(), Some("-q -w vm.swappiness=60"), "{arguments}");
     assert_eq!(load("", "60\n"), [(0, false)]);
 }
 

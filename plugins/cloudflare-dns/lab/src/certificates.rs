@@ -47,12 +47,12 @@ pub(super) fn route(vendor: &Cloudflare, request: &Request, path: &[&str]) -> Ha
 
 /// What is told of a certificate later on.
 fn described(certificate: &Value) -> Value {
-    let mut told = certificate.clone();
-    if let Some(fields) = told.as_object_mut() {
+    let mut returned = certificate.clone();
+    if let Some(fields) = returned.as_object_mut() {
         fields.remove("csr");
         fields.remove("requested_validity");
     }
-    told
+    returned
 }
 
 fn unknown() -> Reply {

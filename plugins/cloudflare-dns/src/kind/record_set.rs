@@ -248,7 +248,7 @@ impl Kind for RecordSet {
             if fault.code == NAME_TAKEN { Fault { class: "not-found".to_owned(), ..fault } } else { fault }
         })?;
         if let (None, None, Some(key)) = (&found, id, Key::of(None, desired)) {
-            tell_delegation(plugin, &key)?;
+            report_delegation(plugin, &key)?;
         }
         Ok(found)
     }
@@ -348,7 +348,7 @@ fn observe(
 
 /// Warns of a new name in a part of the zone that other servers answer for: nobody asks this zone for it, but for the
 /// address of such a server itself.
-fn tell_delegation(plugin: &CloudflareDns, key: &Key) -> Result<(), Fault> {
+fn report_delegation(plugin: &CloudflareDns, key: &Key) -> Result<(), Fault> {
     let Key { zone, name, .. } = key;
     let in_zone = format!(".{zone}");
     let mut part = name.as_str();

@@ -13,7 +13,7 @@ use crate::{
 
 /// A request of the baseline, by its number, and how the body is to be wrapped.
 #[derive(Debug, Clone)]
-pub(super) struct Place {
+pub(super) struct MatchedRequest {
     /// Number in [`Baseline::uses`].
     pub at: usize,
     /// The field of the answer that the example is a part of.
@@ -26,7 +26,7 @@ pub(super) async fn place(
     subject: &'static Subject,
     baseline: &Baseline,
     example: &Example,
-) -> Result<Result<Vec<Place>, String>, Failure> {
+) -> Result<Result<Vec<MatchedRequest>, String>, Failure> {
     if example.kind == Kind::Request {
         return Ok(Err("it is a request and no answer".to_owned()));
     }
@@ -71,7 +71,7 @@ fn by_request(
     (method, path): (&str, &str),
     specified: Option<&str>,
     body: &Value,
-) -> Result<Vec<Place>, String> {
+) -> Result<Vec<MatchedRequest>, String> {
     let paths = based(subject, path);
     let fits = |one: &Use| {
         let same = specified.is_none_or(|template| one.template.0 == template);
@@ -86,7 +86,7 @@ fn by_request(
     for method in methods {
         let found = baseline.uses.iter().enumerate().filter(|(_, one)| one.method == *method && fits(one));
         if let Some(best) = best(baseline, found, body) {
-            return Ok(vec![Place { at: best, inside: None }]);
+            return Ok(vec![MatchedRequest { at: best, inside: None }]);
         }
     }
     Err(format!("the plugin does not send {method} {}", specified.unwrap_or(path)))
@@ -136,16 +136,16 @@ fn shared(one: &Value, other: &Value) -> usize {
 }
 
 /// A refusal that may come at any time: at the first read and the first change.
-fn anywhere(baseline: &Baseline) -> Vec<Place> {
+fn anywhere(baseline: &Baseline) -> Vec<MatchedRequest> {
     let first = |reads: bool| {
         baseline.uses.iter().position(|one| matches!(one.method.as_str(), "GET" | "HEAD") == reads)
     };
-    [first(true), first(false)].into_iter().flatten().map(|at| Place { at, inside: None }).collect()
+    [first(true), first(false)].into_iter().flatten().map(|at| MatchedRequest { at, inside: None }).collect()
 }
 
 /// An answer that says nothing of its request: the one whose own answer has
 /// the same fields, as a whole or as a part.
-fn by_shape(baseline: &Baseline, example: &Example, body: &Value) -> Result<Vec<Place>, String> {
+fn by_shape(baseline: &Baseline, example: &Example, body: &Value) -> Result<Vec<MatchedRequest>, String> {
     let Value::Object(fields) = body else {
         return Err("it says no request, and its body has no fields to tell it by".to_owned());
     };
@@ -156,7 +156,7 @@ fn by_shape(baseline: &Baseline, example: &Example, body: &Value) -> Result<Vec<
     let uses = || baseline.uses.iter().enumerate().filter(|(_, one)| one.status < 400 && of_resource(one));
     let whole = uses().filter(|(_, one)| one.answer.as_object().is_some_and(|own| is_answer(own, fields)));
     if let Some(at) = best(baseline, whole, body) {
-        return Ok(vec![Place { at, inside: None }]);
+        return Ok(vec![MatchedRequest { at, inside: None }]);
     }
     for (at, one) in uses() {
         for (name, part) in one.answer.as_object().into_iter().flatten() {
@@ -164,7 +164,7 @@ fn by_shape(baseline: &Baseline, example: &Example, body: &Value) -> Result<Vec<
             let Some(own) = part.as_object() else { continue };
             let common = fields.keys().filter(|name| own.contains_key(*name)).count();
             if common >= 3 && common * 10 >= fields.len().max(own.len()) * 6 {
-                return Ok(vec![Place { at, inside: Some(name.clone()) }]);
+                return Ok(vec![MatchedRequest { at, inside: Some(name.clone()) }]);
             }
         }
     }

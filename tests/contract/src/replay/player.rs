@@ -9,7 +9,7 @@ use sha2::Digest as _;
 use super::{
     example::{Example, Kind},
     graft,
-    matching::Place,
+    matching::MatchedRequest,
     verdict,
 };
 use crate::{
@@ -194,7 +194,7 @@ pub(super) async fn play(
     subject: &'static Subject,
     baseline: &Baseline,
     example: &Example,
-    places: &[Place],
+    places: &[MatchedRequest],
 ) -> Result<Vec<String>, Failure> {
     let mut wrong = Vec::new();
     for place in places {
@@ -259,7 +259,7 @@ async fn once(
     workshop: &Workshop,
     subject: &'static Subject,
     one: &Use,
-    place: &Place,
+    place: &MatchedRequest,
     example: &Example,
     manner: Manner,
 ) -> Result<Played, Failure> {
@@ -277,7 +277,7 @@ async fn chance(
     workshop: &Workshop,
     subject: &'static Subject,
     one: &Use,
-    place: &Place,
+    place: &MatchedRequest,
     example: &Example,
     manner: Manner,
 ) -> Result<Played, Failure> {

@@ -41,10 +41,10 @@ fn refusal(body: &Value) -> Option<VendorError> {
 /// looked through or taken away may be gone.
 fn absorbs(method: &str, path: &str, status: u16, code: &str) -> bool {
     let door = path.trim_end_matches('/') == "/v2";
-    let looked_through = !path.starts_with("/v2") || method != "GET";
+    let is_searched = !path.starts_with("/v2") || method != "GET";
     door && status == 401
         || path.contains("/blobs/")
-        || looked_through && missing_is_an_answer(method, path, status, code)
+        || is_searched && missing_is_an_answer(method, path, status, code)
 }
 
 /// Somebody pushes an image that was built for one platform, on an ARM machine.

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use honey_runbook::etcd::restore::{prepare, run as execute};
-use honey_ui::view::{apply::Show, etcd::Restore as Shown};
+use honey_ui::view::{apply::Show, etcd::Restore as RestoreView};
 use serde_json::json;
 
 use crate::{
@@ -49,7 +49,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         let preview = prepare(&wired.session, &instance, &arguments.snapshot, &arguments.without).await?;
         let cluster = format!("{}-{instance}", wired.session.config.project.name);
         let plan = &preview.plan;
-        let shown = Shown {
+        let shown = RestoreView {
             cluster: cluster.clone(),
             snapshot: plan.snapshot.clone(),
             age_seconds: preview.age_seconds,

@@ -3,13 +3,13 @@
 use honey_model::{Diagnostic, codes};
 use honey_plugin_host::{Artifact, LockFile, Plugin, PluginSource};
 use honey_plugin_pack::Manifest;
-use honey_ui::view::plugins::Plugin as Shown;
+use honey_ui::view::plugins::Plugin as PluginView;
 
 use crate::{builtin, context::Context, environment, failure::Failure};
 
 /// What is loaded, and what is only there to be used.
 pub(super) struct Found {
-    pub(super) shown: Vec<Shown>,
+    pub(super) shown: Vec<PluginView>,
     pub(super) loaded: Vec<std::sync::Arc<Plugin>>,
     pub(super) lock: LockFile,
     pub(super) base: std::path::PathBuf,
@@ -66,13 +66,13 @@ fn source_of(source: &PluginSource) -> String {
     }
 }
 
-fn unusable(id: &str, problem: &Diagnostic) -> Shown {
-    Shown { id: id.to_owned(), problem: Some(problem.summary.clone()), ..Shown::default() }
+fn unusable(id: &str, problem: &Diagnostic) -> PluginView {
+    PluginView { id: id.to_owned(), problem: Some(problem.summary.clone()), ..PluginView::default() }
 }
 
-pub(crate) fn of_artifact(artifact: &Artifact, bytes: &[u8], source: String) -> Shown {
+pub(crate) fn of_artifact(artifact: &Artifact, bytes: &[u8], source: String) -> PluginView {
     let manifest = &artifact.manifest;
-    Shown {
+    PluginView {
         id: manifest.id.clone(),
         version: manifest.version.clone(),
         role: format!("{:?}", manifest.role).to_lowercase(),
@@ -89,7 +89,7 @@ pub(crate) fn of_artifact(artifact: &Artifact, bytes: &[u8], source: String) -> 
             format!("memory {} MiB", manifest.limits.memory_mib),
             format!("time {} s", manifest.limits.timeout_seconds),
         ],
-        ..Shown::default()
+        ..PluginView::default()
     }
 }
 
@@ -97,7 +97,7 @@ fn about_secrets(manifest: &Manifest) -> Vec<(String, String)> {
     manifest.secrets.iter().map(|(name, secret)| (name.clone(), secret.description.clone())).collect()
 }
 
-fn of_plugin(plugin: &Plugin, source: String, lock: &LockFile) -> Shown {
+fn of_plugin(plugin: &Plugin, source: String, lock: &LockFile) -> PluginView {
     let effective = plugin.effective();
     let manifest = plugin.manifest();
     let locked = match lock.expected(plugin.id()) {
@@ -105,7 +105,7 @@ fn of_plugin(plugin: &Plugin, source: String, lock: &LockFile) -> Shown {
         Some(_) => "differs from the lock",
         None => "not locked",
     };
-    Shown {
+    PluginView {
         id: plugin.id().to_owned(),
         version: manifest.version.clone(),
         role: format!("{:?}", manifest.role).to_lowercase(),

@@ -78,7 +78,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         let tell = |kind: &str| context.output.message(&format!("looking at `{kind}`"));
         tokio::select! {
             report = honey_conformance::run(subject, &tell) => report.map_err(Failure::from),
-            () = cancel.canceled() => Err(Failure::Shown(Exit::Stopped)),
+            () = cancel.canceled() => Err(Failure::Reported(Exit::Stopped)),
         }
     })?;
     context.output.show(|theme| conformance::report(&shown(&report), theme), &report)?;

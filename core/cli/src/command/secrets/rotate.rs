@@ -105,6 +105,6 @@ fn findings_of(why: FlowError) -> Vec<Diagnostic> {
             let finding = Diagnostic::error(fault.code.clone(), fault.to_string());
             vec![Diagnostic { help: fault.help, ..finding }]
         }
-        Failure::Shown(_) | Failure::Output(_) => Vec::new(),
+        Failure::Reported(_) | Failure::Output(_) => Vec::new(),
     }
 }

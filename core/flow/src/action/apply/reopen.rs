@@ -81,7 +81,7 @@ pub async fn abandon(session: &Session) -> Result<String, FlowError> {
         // Before the run is judged: what is written since then is not written over.
         let read = store.load().await;
         let ending = ending(store, &name).await;
-        if !ending.can_be_given_up {
+        if !ending.can_be_abandoned {
             let text = format!("the run `{name}` is not given up half-way");
             let help = match ending.kind {
                 RunKind::Cutover => format!(

@@ -49,7 +49,7 @@ pub(super) struct Fitness {
 }
 
 /// What the clusters say of where the new pods will be.
-struct Place {
+struct Capacity {
     nodes: Vec<Value>,
     pods: Vec<Value>,
     quotas: Vec<Value>,
@@ -83,7 +83,7 @@ pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan
     Fitness { checks, warnings }
 }
 
-async fn observe(session: &Session, plan: &CutoverPlan) -> Result<Place, Fault> {
+async fn observe(session: &Session, plan: &CutoverPlan) -> Result<Capacity, Fault> {
     let of_source = async {
         match plan.source {
             Source::Answers => list(session, &plan.from, SCALER).await,
@@ -98,7 +98,7 @@ async fn observe(session: &Session, plan: &CutoverPlan) -> Result<Place, Fault> 
         list(session, &plan.to, SCALER),
         of_source,
     )?;
-    Ok(Place { nodes, pods, quotas, ranges, scalers, of_source })
+    Ok(Capacity { nodes, pods, quotas, ranges, scalers, of_source })
 }
 
 async fn list(session: &Session, instance: &str, kind: (&str, &str)) -> Result<Vec<Value>, Fault> {
@@ -169,7 +169,7 @@ fn agree(machines: &[(String, Result<Facts, Fault>)]) -> Judged {
     }
 }
 
-fn room(place: &Place, state: &State, plan: &CutoverPlan) -> Judged {
+fn room(place: &Capacity, state: &State, plan: &CutoverPlan) -> Judged {
     let singletons =
         plan.started().map(|(one, name)| Starting { name, object: &one.target, count: one.replicas });
     let mut starting: Vec<Starting<'_>> = singletons.collect();
@@ -205,7 +205,7 @@ fn refused(refusal: &Refusal, to: &str) -> String {
 }
 
 /// What autoscalers of the target will add once it has the load: as many pods as those of the source have more.
-fn autoscaled<'a>(place: &Place, state: &'a State, to: &str) -> Vec<Starting<'a>> {
+fn autoscaled<'a>(place: &Capacity, state: &'a State, to: &str) -> Vec<Starting<'a>> {
     let count = |scaler: &Value| scaler["status"]["currentReplicas"].as_u64().unwrap_or(0);
     let text = |scaler: &Value, pointer: &str| {
         scaler.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned()
@@ -224,7 +224,7 @@ fn autoscaled<'a>(place: &Place, state: &'a State, to: &str) -> Vec<Starting<'a>
 
 /// Singletons that start later than they could: nobody runs them while their images are on the way. Where nodes do not name
 /// all that they have, nobody can tell.
-fn images(place: &Place, plan: &CutoverPlan) -> Vec<Diagnostic> {
+fn images(place: &Capacity, plan: &CutoverPlan) -> Vec<Diagnostic> {
     let to = &plan.to;
     let finding = |(one, name): (&Singleton, String)| {
         let Pulled::NotYet(_) = pulled(&one.target, &place.nodes, &place.pods) else { return None };
@@ -238,7 +238,7 @@ fn images(place: &Place, plan: &CutoverPlan) -> Vec<Diagnostic> {
 
 /// Why a singleton would never start: no node has its image, and its registry says that it has none either. That would show
 /// only after the point of no return. A registry that cannot be asked says nothing.
-async fn lost_image(session: &Session, place: &Place, plan: &CutoverPlan) -> Option<String> {
+async fn lost_image(session: &Session, place: &Capacity, plan: &CutoverPlan) -> Option<String> {
     let mut missing = Vec::new();
     for (one, _) in plan.started() {
         if let Pulled::NotYet(image) = pulled(&one.target, &place.nodes, &place.pods) {

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     FlowError, Session,
     action::{
-        given_up, history,
+        abandoned_run, history,
         procedure::{self, begin, surroundings},
         unfinished,
     },
@@ -207,7 +207,7 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
     let run = procedure.run().to_owned();
     // Its journal is opened once more.
     drop(procedure);
-    match Box::pin(given_up::set_aside(session, &run, "another move took place since")).await {
+    match Box::pin(abandoned_run::set_aside(session, &run, "another move took place since")).await {
         Ok(()) => role::overtaken().into(),
         Err(fault) => fault.into(),
     }
@@ -216,9 +216,10 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
 /// Sets an unfinished cutover aside, for one that takes its place, and whatever looked after `from` or deployed there: of a dead
 /// cluster nobody can end that. Gives back who said that `from` is off, if the cutover had that.
 async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Option<Vouched>, FlowError> {
-    let looks_after = |request: Request| request.kind.is_maintenance() && request.instance() == Some(from);
+    let is_its_maintenance =
+        |request: Request| request.kind.is_maintenance() && request.instance() == Some(from);
     let why = format!("`{from}` is given up");
-    procedure::set_aside(session, lock, &why, looks_after).await?;
+    procedure::set_aside(session, lock, &why, is_its_maintenance).await?;
     let store = session.ports.store.as_ref();
     let Some(run) = store.unsealed().await? else { return Ok(None) };
     if unfinished::instance(store, &run).await.as_deref() == Some(from) {
@@ -231,7 +232,7 @@ async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Opt
         return Ok(None);
     }
     let earlier = open(session, lock).await.ok().map(|(_, earlier)| earlier);
-    Box::pin(given_up::set_aside(session, &run, "a failover takes its place")).await?;
+    Box::pin(abandoned_run::set_aside(session, &run, "a failover takes its place")).await?;
     Ok(earlier.filter(|earlier| earlier.from == from).and_then(|earlier| earlier.vouched))
 }
 

@@ -9,13 +9,14 @@ use honey_plan::{Action, Operation, Part, Plan, Reason};
 use crate::{
     FlowError, Session,
     phase::{
-        abandoned, another_vendor, create_first, entry, given_up_secret, k3s_changes, k3s_parts,
+        abandoned, another_vendor, create_first, entry, k3s_changes, k3s_parts,
         keep_servers::keep_servers,
         lost_cluster, lost_machine, lost_volumes, nodes,
         observe::{ObservationResult, observe_part},
         order::Sizes,
         plan_options::PlanOptions,
-        prepare, processors, same_name, same_port, scaled_no_more, secrets, shut_out, silenced,
+        prepare, processors, released_secret, same_name, same_port, scaled_no_more, secrets, shut_out,
+        silenced,
         singletons::{self, Live},
         size, strays, strict_edge, taken, taken_out, unshown_certificate,
     },
@@ -41,7 +42,7 @@ impl<'a> Phases<'a> {
     pub(super) fn known(self, desired: &Desired, kept: &BTreeSet<Address>) -> Cow<'a, State> {
         let Self { session, instance, state, .. } = self;
         let known = with_begun(without(state, kept), instance, desired);
-        given_up_secret::kept(known, &session.config, instance, desired)
+        released_secret::kept(known, &session.config, instance, desired)
     }
 
     /// Checks the secrets of a part, and recalls those that were taken over. Before anything is observed: observing a Secret

@@ -402,7 +402,7 @@ fn an_unfinished_run_is_an_alarm_unless_somebody_is_at_work_on_it() {
                 kind: honey_engine::RunKind::Apply,
                 command: "honey apply --resume".to_owned(),
                 damaged: false,
-                can_be_given_up: true,
+                can_be_abandoned: true,
             }),
             at_work,
         }),
@@ -442,7 +442,7 @@ fn only_a_cutover_that_can_be_gone_on_with_is_a_stopped_one() {
     use honey_engine::RunKind::{Apply, Cutover};
 
     for (kind, damaged, expected) in [(Cutover, false, true), (Cutover, true, false), (Apply, false, false)] {
-        let ending = Ending { kind, command: String::new(), damaged, can_be_given_up: false };
+        let ending = Ending { kind, command: String::new(), damaged, can_be_abandoned: false };
         let run = Unfinished { run: "a-run".to_owned(), ending: Some(ending), at_work: false };
         assert_eq!(run.is_stopped_cutover(), expected, "{run:?}");
     }

@@ -224,7 +224,7 @@ fn status(
         let time = now_text();
         let writer =
             Writer { manager: "k3s", time: &time, subresource: Some("status"), schema: kind.schema.root() };
-        ownership::book(Some(&before), object, &writer);
+        ownership::record_update(Some(&before), object, &writer);
         report(object);
     });
 }

@@ -17,14 +17,14 @@ pub(in crate::kube) struct Decoded {
 
 /// Where the reader stands.
 #[derive(Default)]
-struct Place {
+struct Cursor {
     /// With the numbers of list items.
     path: Vec<String>,
     /// The innermost declared map.
     owner: String,
 }
 
-impl Place {
+impl Cursor {
     /// `spec.template.spec.containers[0].foo`.
     fn show(&self) -> String {
         self.path.concat().trim_start_matches('.').to_owned()
@@ -40,18 +40,18 @@ impl Place {
 /// Reads an object of a built-in kind in place. The error is what the JSON reader would say.
 pub(in crate::kube) fn built_in(object: &mut Value, node: &Node) -> Result<Decoded, String> {
     let mut decoded = Decoded::default();
-    read(object, node, &mut Place::default(), &mut decoded)?;
+    read(object, node, &mut Cursor::default(), &mut decoded)?;
     Ok(decoded)
 }
 
 /// Drops the fields that a custom kind does not declare. Types are checked by its schema later.
 pub(in crate::kube) fn prune(object: &mut Value, node: &Node) -> Decoded {
     let mut decoded = Decoded::default();
-    drop_unknown(object, node, &mut Place::default(), &mut decoded);
+    drop_unknown(object, node, &mut Cursor::default(), &mut decoded);
     decoded
 }
 
-fn drop_unknown(value: &mut Value, node: &Node, place: &mut Place, decoded: &mut Decoded) {
+fn drop_unknown(value: &mut Value, node: &Node, place: &mut Cursor, decoded: &mut Decoded) {
     match value {
         Value::Object(map) => {
             map.retain(|field, value| {
@@ -78,7 +78,7 @@ fn drop_unknown(value: &mut Value, node: &Node, place: &mut Place, decoded: &mut
     }
 }
 
-fn read(value: &mut Value, node: &Node, place: &mut Place, decoded: &mut Decoded) -> Result<(), String> {
+fn read(value: &mut Value, node: &Node, place: &mut Cursor, decoded: &mut Decoded) -> Result<(), String> {
     match node.resolve() {
         Node::Struct(declared) => {
             let Value::Object(map) = value else { return Err(mismatch(value, node, place)) };
@@ -151,7 +151,7 @@ fn empty(value: &Value, node: &Node) -> bool {
     }
 }
 
-fn read_scalar(value: &mut Value, scalar: Scalar, node: &Node, place: &Place) -> Result<(), String> {
+fn read_scalar(value: &mut Value, scalar: Scalar, node: &Node, place: &Cursor) -> Result<(), String> {
     let whole = |wide: bool, value: &Value| {
         value.as_i64().is_some_and(|number| wide || i32::try_from(number).is_ok())
     };
@@ -199,7 +199,7 @@ fn base64(text: &str) -> Result<(), String> {
     Err(format!("illegal base64 data at input byte {at}"))
 }
 
-fn mismatch(value: &Value, node: &Node, place: &Place) -> String {
+fn mismatch(value: &Value, node: &Node, place: &Cursor) -> String {
     let found = match value {
         Value::Null => "null",
         Value::Bool(_) => "bool",
@@ -211,7 +211,7 @@ fn mismatch(value: &Value, node: &Node, place: &Place) -> String {
     unmarshal(found, node, place)
 }
 
-fn unmarshal(found: &str, node: &Node, place: &Place) -> String {
+fn unmarshal(found: &str, node: &Node, place: &Cursor) -> String {
     let into = if place.path.is_empty() {
         "Go value".to_owned()
     } else {

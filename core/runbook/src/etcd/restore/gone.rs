@@ -18,14 +18,14 @@ impl RestoreRun<'_> {
         let (session, context) = (self.session, self.context(chosen));
         let secret = secret_name(&kubeconfig_secret(&self.plan.instance))?;
         let (instance, without) = (&self.plan.instance, &self.plan.without);
-        let (given_up, kept): (Vec<&Server>, Vec<&Server>) =
+        let (abandoned, kept): (Vec<&Server>, Vec<&Server>) =
             self.all.iter().partition(|server| without.contains(&server.name));
         let work = async {
             let own = session.ports.secrets.get(&secret).await?;
             let through = std::slice::from_ref(&chosen.target);
             let (cluster, _tunnel) = session.own.connections.cluster_through(&context, &own, through).await?;
             let api = Api { cluster: cluster.as_ref(), context: &context };
-            remove_nodes(api, &kept, &given_up).await?;
+            remove_nodes(api, &kept, &abandoned).await?;
             for server in kept.iter().filter(|server| server.name != chosen.name) {
                 let node = server.ask(session, &context).await?.k3s.node_name;
                 api.cluster.delete(&context, &password(&node)).await?;
@@ -38,14 +38,14 @@ impl RestoreRun<'_> {
 }
 
 /// Removes the nodes that none of `kept` is. An agent that somebody joined by hand stays: it may work.
-async fn remove_nodes(api: Api<'_>, kept: &[&Server], given_up: &[&Server]) -> Result<(), Fault> {
+async fn remove_nodes(api: Api<'_>, kept: &[&Server], abandoned: &[&Server]) -> Result<(), Fault> {
     let agents = format!("{}-agent-", api.context.owner);
     for node in api.cluster.list(api.context, "v1", "Node", None, "").await? {
         let Some(name) = node["metadata"]["name"].as_str() else { continue };
         let is_one_of = |servers: &[&Server]| servers.iter().any(|one| is_node_of(&node, &one.machine));
         // The reset ended the members of all servers but one.
         let was_server = node["metadata"]["labels"]["node-role.kubernetes.io/etcd"] == "true";
-        let is_gone = was_server || is_one_of(given_up) || name.starts_with(&agents);
+        let is_gone = was_server || is_one_of(abandoned) || name.starts_with(&agents);
         if is_gone && !is_one_of(kept) {
             remove_node(api, name).await?;
         }

@@ -61,11 +61,11 @@ pub async fn prepare(
     without: &[String],
 ) -> Result<Preview, FlowError> {
     let all = nodes(session, instance).await?;
-    let mut given_up = Vec::new();
+    let mut abandoned = Vec::new();
     for given in without {
-        given_up.push(called(&all, given, |_| None)?.name.clone());
+        abandoned.push(called(&all, given, |_| None)?.name.clone());
     }
-    let left: Vec<Server> = all.iter().filter(|server| !given_up.contains(&server.name)).cloned().collect();
+    let left: Vec<Server> = all.iter().filter(|server| !abandoned.contains(&server.name)).cloned().collect();
     let listed = held(session, instance, &left).await;
     if let Some((name, fault)) = listed.silent.first() {
         let text = format!("{name} does not answer: {fault}");
@@ -95,7 +95,7 @@ pub async fn prepare(
         snapshot: found.snapshot.name.clone(),
         rejoin: left.iter().map(|one| one.name.clone()).filter(|name| *name != server).collect(),
         server,
-        without: given_up,
+        without: abandoned,
     };
     let active = session.state().await?.active;
     Ok(Preview {

@@ -211,8 +211,8 @@ fn one_that_has_expired_makes_room_for_another() {
 fn a_service_that_the_account_does_not_have_is_refused_in_the_plan() {
     let host = host();
     let missing = || {
-        let told = json!({"class": "Client::NotFound", "message": "This service does not exist"});
-        host.expect("GET", &format!("/vps/{SERVICE}")).reply(404, told);
+        let refusal = json!({"class": "Client::NotFound", "message": "This service does not exist"});
+        host.expect("GET", &format!("/vps/{SERVICE}")).reply(404, refusal);
     };
     missing();
     let refused =

@@ -10,7 +10,7 @@ use honey_reach::taken_out;
 use serde_json::Value;
 
 /// One key of a Secret of the stack whose text has a secret in it.
-pub(crate) struct Place {
+pub(crate) struct SecretUse {
     /// Of the Secret.
     namespace: String,
     /// The name of the Secret.
@@ -22,7 +22,7 @@ pub(crate) struct Place {
 }
 
 /// All places of a secret. Those that have nothing else come first.
-pub(crate) fn places(config: &Config, name: &str) -> Vec<Place> {
+pub(crate) fn places(config: &Config, name: &str) -> Vec<SecretUse> {
     let mut places = Vec::new();
     let Some(stack) = &config.stack else { return places };
     for (secret, given) in &stack.secrets {
@@ -31,7 +31,7 @@ pub(crate) fn places(config: &Config, name: &str) -> Vec<Place> {
             let is_it = |part: &Part| matches!(part, Part::Secret { name: other } if other == name);
             let Some(at) = parts.iter().position(is_it) else { continue };
             let (front, rest) = parts.split_at(at);
-            places.push(Place {
+            places.push(SecretUse {
                 namespace: stack.namespace_of(given).to_owned(),
                 secret: secret.clone(),
                 key: key.clone(),
@@ -45,7 +45,7 @@ pub(crate) fn places(config: &Config, name: &str) -> Vec<Place> {
 
 /// All places of a secret in the Secrets of a desired state. Charts and templates bring some of their own, with what they are told
 /// in `parameters`.
-pub(crate) fn brought(desired: &Desired, name: &str) -> Vec<Place> {
+pub(crate) fn brought(desired: &Desired, name: &str) -> Vec<SecretUse> {
     let mut places = Vec::new();
     for secret in desired.resources.values().filter(|wanted| wanted.kind == KUBE_SECRET) {
         let text = |field: &str| secret.desired[field].as_str().unwrap_or_default().to_owned();
@@ -53,7 +53,7 @@ pub(crate) fn brought(desired: &Desired, name: &str) -> Vec<Place> {
             let parts = value["$concat"].as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
             let Some(at) = parts.iter().position(|part| as_secret(part) == Some(name)) else { continue };
             let around = written(&parts[..at]).zip(written(&parts[at + 1..]));
-            places.push(Place {
+            places.push(SecretUse {
                 namespace: text("namespace"),
                 secret: text("name"),
                 key: key.clone(),
@@ -82,7 +82,7 @@ fn written(parts: &[Value]) -> Option<String> {
     }
 }
 
-impl Place {
+impl SecretUse {
     /// `namespace/secret/key`.
     pub(crate) fn path(&self) -> String {
         format!("{}/{}/{}", self.namespace, self.secret, self.key)
@@ -122,10 +122,10 @@ mod tests {
     use honey_model::{Address, Desired, Found, Ownership, Record, Resource, Secret, State, value::secret};
     use serde_json::json;
 
-    use super::{Place, brought, places};
+    use super::{SecretUse, brought, places};
 
     /// Where `password` is in a Secret with these texts.
-    fn of(texts: &[(&str, &str)]) -> Vec<Place> {
+    fn of(texts: &[(&str, &str)]) -> Vec<SecretUse> {
         let data: serde_json::Map<_, _> =
             texts.iter().map(|(key, text)| ((*key).to_owned(), json!(text))).collect();
         let stack = json!({ "source": "k8s", "namespace": "shop", "secrets": { "app": { "data": data } } });
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn where_a_secret_stands_alone_is_looked_first() {
-        let paths = |places: Vec<Place>| places.iter().map(Place::path).collect::<Vec<_>>();
+        let paths = |places: Vec<SecretUse>| places.iter().map(SecretUse::path).collect::<Vec<_>>();
         let texts = [("A", "x ${secret:password}"), ("B", "${secret:other}"), ("C", "${secret:password}")];
         assert_eq!(paths(of(&texts)), ["shop/app/C", "shop/app/A"]);
     }
@@ -167,7 +167,7 @@ mod tests {
         desired.add(serde_json::from_value::<Resource>(wanted).unwrap()).unwrap();
         let places = brought(&desired, "password");
         assert_eq!(
-            places.iter().map(Place::path).collect::<Vec<_>>(),
+            places.iter().map(SecretUse::path).collect::<Vec<_>>(),
             ["cache/redis/ALONE", "cache/redis/URL"]
         );
         for (place, there) in places.iter().zip(["canary", "redis://:canary@cache"]) {

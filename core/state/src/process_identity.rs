@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// One process of one run of one machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Place {
+pub(crate) struct ProcessIdentity {
     /// The run of the machine.
     boot: String,
     /// The namespace in which the process has its number.
@@ -19,7 +19,7 @@ pub(crate) struct Place {
     began: u64,
 }
 
-impl Place {
+impl ProcessIdentity {
     /// Of a process of this machine. Empty where the system does not say.
     pub(crate) fn of(pid: u32) -> Self {
         let text =
@@ -64,24 +64,24 @@ fn began(stat: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::{Place, began};
+    use super::{ProcessIdentity, began};
 
     #[test]
     fn a_process_is_known_by_more_than_its_number() {
         let own = std::process::id();
-        let here = Place::of(own);
+        let here = ProcessIdentity::of(own);
         assert_eq!(here.is_gone(own), Some(false));
         assert_eq!(
-            Place { began: here.began + 1, ..here.clone() }.is_gone(own),
+            ProcessIdentity { began: here.began + 1, ..here.clone() }.is_gone(own),
             Some(true),
             "another one's number"
         );
         // No process has this number: the most is 2^22.
         assert_eq!(here.is_gone(1 << 23), Some(true));
         for elsewhere in [
-            Place { boot: "another".to_owned(), ..here.clone() },
-            Place { processes: "pid:[1]".to_owned(), ..here.clone() },
-            Place::default(),
+            ProcessIdentity { boot: "another".to_owned(), ..here.clone() },
+            ProcessIdentity { processes: "pid:[1]".to_owned(), ..here.clone() },
+            ProcessIdentity::default(),
         ] {
             assert_eq!(elsewhere.is_gone(own), None);
         }
@@ -89,8 +89,8 @@ mod tests {
 
     #[test]
     fn a_process_that_is_hidden_is_not_taken_for_gone() {
-        let here = Place::of(std::process::id());
-        let hidden = Place { began: 0, ..here.clone() };
+        let here = ProcessIdentity::of(std::process::id());
+        let hidden = ProcessIdentity { began: 0, ..here.clone() };
         assert_eq!(here.ended_by(&hidden, || true), None, "another user's");
         assert_eq!(here.ended_by(&hidden, || false), Some(true));
     }

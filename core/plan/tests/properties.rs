@@ -1,4 +1,4 @@
-//! Laws of planning over random graphs.
+//! Properties of planning over random graphs.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod support;

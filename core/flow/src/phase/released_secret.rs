@@ -27,20 +27,20 @@ pub(crate) fn kept<'a>(
     let of_tls = config.tls.as_ref().zip(config.stack.as_ref());
     let of_tls = of_tls.map(|(tls, stack)| (stack.namespace.as_str(), tls.secret.as_str()));
     let objects: Vec<&Value> = objects::wanted(desired, instance).collect();
-    let is_given_up = |address: &Address| {
+    let is_released = |address: &Address| {
         let secret = place(address).filter(|_| address.scope() == instance);
         secret.is_some_and(|secret| {
             !desired.resources.contains_key(address)
                 && (of_tls == Some(secret) || objects.iter().any(|one| makes(one, secret.0, secret.1)))
         })
     };
-    let given_up: Vec<Address> =
-        state.resources.keys().filter(|address| is_given_up(address)).cloned().collect();
-    if given_up.is_empty() {
+    let released: Vec<Address> =
+        state.resources.keys().filter(|address| is_released(address)).cloned().collect();
+    if released.is_empty() {
         return state;
     }
     let mut state = state.into_owned();
-    for (_, record) in state.resources.iter_mut().filter(|(address, _)| given_up.contains(address)) {
+    for (_, record) in state.resources.iter_mut().filter(|(address, _)| released.contains(address)) {
         record.keep = true;
     }
     Cow::Owned(state)
