@@ -6,6 +6,7 @@
 pub mod address;
 pub mod alarm;
 pub mod check;
+mod code;
 pub mod codes;
 pub mod desired;
 pub mod diagnostic;
@@ -29,7 +30,7 @@ pub mod value;
 pub use address::Address;
 pub use alarm::Alarm;
 pub use check::{Check, Outcome, StandbyReadiness};
-pub use codes::Code;
+pub use code::Code;
 pub use desired::{CreateFirst, Desired, Hook};
 pub use diagnostic::{Diagnostic, Severity, Source};
 pub use digest::Digest;
