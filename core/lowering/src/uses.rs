@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use honey_model::Digest;
+use honey_model::{Digest, value::items};
 use honey_rules::images::CONTAINERS;
 use serde_json::{Map, Value, json};
 
@@ -135,10 +135,6 @@ fn visit(pod: &Value, found: &mut impl FnMut(&str, &str, Option<&str>)) {
             mounted("Secret", &source["secret"], "name", found);
         }
     }
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
 }
 
 fn mounted(kind: &str, source: &Value, name: &str, found: &mut impl FnMut(&str, &str, Option<&str>)) {

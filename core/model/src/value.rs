@@ -44,6 +44,11 @@ pub fn as_secret(value: &Value) -> Option<&str> {
     value.as_object()?.get("$secret")?.as_str()
 }
 
+/// The items of a list; none where the value is no list.
+pub fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
 /// Calls `visit` for every reference in the tree.
 pub fn visit_references(value: &Value, visit: &mut impl FnMut(Reference)) {
     match value {

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use crate::{
     hook,
     images::{meant, places},
+    object::is_annotated,
     singleton::{is_called, is_single_job},
     stand_in,
 };
@@ -141,8 +142,7 @@ fn recorded(state: &State) -> impl Iterator<Item = (&Address, &Value)> {
 
 /// Whether an object is marked so.
 pub fn is_marked(object: &Value) -> bool {
-    let mark = &object["metadata"]["annotations"][MARK];
-    mark == "true" || *mark == json!(true)
+    is_annotated(object, MARK)
 }
 
 /// Whether only the active instance has it: it is marked so, or is a Job that is a singleton.

@@ -4,7 +4,7 @@
 //! template. In other kinds it is what looks like one: a field `image` that is
 //! a reference. Data of a `ConfigMap` or a `Secret` is text and never an image.
 
-use honey_model::{ImageReference, kubernetes::group_of};
+use honey_model::{ImageReference, kubernetes::group_of, value::items};
 use serde_json::Value;
 
 /// Fields whose keys are an operator's words and not fields of a kind.
@@ -111,12 +111,12 @@ fn pod_images(object: &Value, path: &[&str], found: &mut Vec<ImageField>) {
     let at = path.iter().fold(At::default(), |at, name| at.field(name));
     let Some(pod) = object.pointer(&at.pointer) else { return };
     for list in CONTAINERS {
-        for (index, container) in items(&pod[*list]) {
+        for (index, container) in items(&pod[*list]).enumerate() {
             let at = at.field(list).item(index, container).field("image");
             text(&container["image"], &at, true, found);
         }
     }
-    for (index, volume) in items(&pod["volumes"]) {
+    for (index, volume) in items(&pod["volumes"]).enumerate() {
         let at = at.field("volumes").item(index, volume).field("image").field("reference");
         text(&volume["image"]["reference"], &at, true, found);
     }
@@ -163,10 +163,6 @@ fn parts(value: &Value, at: &At, found: &mut Vec<ImageField>) {
     if !pinned && ImageReference::parse(&whole).is_ok_and(|image| image.digest().is_none()) {
         found.push(at.place(whole, false, true));
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = (usize, &Value)> {
-    list.as_array().into_iter().flatten().enumerate()
 }
 
 /// A way into an object.

@@ -7,6 +7,12 @@ pub(crate) fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
+/// Whether an annotation of an object is true, as text or as a boolean.
+pub(crate) fn is_annotated(object: &Value, key: &str) -> bool {
+    let value = &object["metadata"]["annotations"][key];
+    value == "true" || value.as_bool() == Some(true)
+}
+
 /// What people call an object: `Deployment/api`.
 pub(crate) fn title(object: &Value) -> String {
     let text = |value: &Value| value.as_str().unwrap_or("?").to_owned();

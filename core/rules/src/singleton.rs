@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::{
     autoscaler::{most, targets},
+    object::is_annotated,
     release,
 };
 
@@ -21,8 +22,7 @@ pub(crate) const LABEL: &str = "honey.dev/runs-once";
 
 /// Whether the object is marked as a singleton, a pod as well as a workload.
 pub fn is_marked(object: &Value) -> bool {
-    let mark = &object["metadata"]["annotations"][MARK];
-    mark == "true" || *mark == json!(true)
+    is_annotated(object, MARK)
 }
 
 /// Whether it is a singleton that every instance has, and that is stopped on one and started on another: any but a Job.

@@ -9,7 +9,10 @@ use honey_lowering::{
     spec::{HOST, KUBE_OBJECT, RECORD_SET, SERVER},
     start_fence_sets,
 };
-use honey_model::{Address, CreateFirst, Desired, Observed, Record, Resource, State, value};
+use honey_model::{
+    Address, CreateFirst, Desired, Observed, Record, Resource, State,
+    value::{self, items},
+};
 use honey_rules::{ingress, maybe_singleton::may_have_to_be, singleton::is_marked};
 use serde_json::Value;
 
@@ -134,10 +137,6 @@ fn shares_all(pod: &Value) -> bool {
     let has_files = items(&pod["volumes"])
         .any(|volume| volume.get("persistentVolumeClaim").or(volume.get("hostPath")).is_some());
     pod["hostNetwork"] != true && !has_port && !has_files
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
 }
 
 #[cfg(test)]

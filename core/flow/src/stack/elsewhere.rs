@@ -7,6 +7,7 @@ use honey_lowering::pod_of;
 use honey_model::{
     kubernetes::{group_of, is_own_group},
     text::visible,
+    value::items,
 };
 use honey_ports::cluster::ObjectName;
 use honey_rules::ingress;
@@ -102,10 +103,6 @@ fn named(object: &Value) -> Vec<(&'static str, &str)> {
     let ingress = (object["kind"] == "Ingress").then(|| ingress::class(object)).flatten();
     let all = classes.chain(ingress.map(|class| (INGRESS, class)));
     all.filter(|(_, class)| !class.is_empty()).collect()
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
 }
 
 /// Whether an object is a class, or may be why there will be one, or why none is needed.
