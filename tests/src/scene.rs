@@ -234,22 +234,22 @@ impl Scene {
         self.block_on(self.lab().boxes().clusters().of(&first.id)).expect("a cluster")
     }
 
-    /// Clusters in which a worker runs now, by the books.
+    /// Clusters in which a worker runs now, by the call log.
     pub fn workers(&self) -> Vec<String> {
         let open = self.lab().call_log().workers().into_iter().filter(|span| span.stopped_ms.is_none());
         open.map(|span| span.cluster).collect()
     }
 
-    /// Nothing is left to do, and the books are clean.
+    /// Nothing is left to do, and the call log is clean.
     ///
     /// # Panics
-    /// When a plan has changes, or the books say otherwise.
+    /// When a plan has changes, or the call log says otherwise.
     pub fn is_settled(&self) {
         self.honey(&["plan", "--detailed-exitcode"]).done();
         self.call_log_is_clean();
     }
 
-    /// What the books say about the whole time: no two of any singleton at once, nothing
+    /// What the call log says about the whole time: no two of any singleton at once, nothing
     /// made twice, no request that a vendor's contract does not know.
     ///
     /// # Panics

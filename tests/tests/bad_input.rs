@@ -1,4 +1,4 @@
-//! What is wrong outside of honey: told clearly, by name, with the exit code
+//! What is wrong outside of honey: reported clearly, by name, with the exit code
 //! that was designed for it, and with nothing lost. Guests that misbehave are in
 //! `hostile.rs`; plan files and journals in `scenario.rs`.
 

@@ -125,7 +125,7 @@ fn vendors_echo(transcript: &mut Transcript<'_>, arguments: &[&str]) {
         scene.lab().inject(FaultRule { times: 0, ..FaultRule::new(vendor, effect) });
         transcript.honey(arguments);
         scene.lab().clear_faults();
-        // Where something was begun, it is given up; mostly nothing was.
+        // Where something was begun, it is abandoned; mostly nothing was.
         transcript.honey(&["apply", "--abandon"]);
     }
 }

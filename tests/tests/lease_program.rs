@@ -119,7 +119,7 @@ fn nothing_starts_where_another_cluster_has_taken_over() {
     names.say(FENCED_AS_TEXT);
     until(|| names.asked() > 9);
     let log = folder.path().join("log");
-    until(|| std::fs::read_to_string(&log).unwrap().contains("a failover gave this cluster up"));
+    until(|| std::fs::read_to_string(&log).unwrap().contains("a failover abandoned this cluster"));
     assert!(!started.exists());
     names.say(MAY_START_AS_TEXT);
     assert_eq!(container.wait().unwrap().code(), Some(3), "it ends as its command does");

@@ -258,7 +258,7 @@ async fn looks_after_the_first_share_one_shell_that_carries_nothing_over() {
     assert_eq!(both, (Some(one.clone()), Some(one.clone())));
     assert_eq!(sshd.served(), (5, 1));
 
-    // Given up midway, it takes its answer and its shell along.
+    // Abandoned midway, it takes its answer and its shell along.
     let mut hasty = context.clone();
     hasty.deadline = Duration::from_millis(1);
     assert_eq!(host.facts(&hasty, &[]).await.unwrap_err().code, "HNY0520");

@@ -1,4 +1,4 @@
-//! What plugins are told about hosts: what honey's own kinds see too.
+//! What plugins are given about hosts: what honey's own kinds see too.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

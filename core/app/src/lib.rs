@@ -10,7 +10,7 @@
 //! | `plugins` | the plugins that a configuration names: built-in or from a file, as locked |
 //! | `state` | where the state is: a folder, or a home that several operators share |
 //! | `secrets` | where the vault finds what the configuration names |
-//! | `facts` | what plugins are told about hosts |
+//! | `facts` | what plugins are given about hosts |
 //! | `outside` | what is served to the world, and what databases are like |
 //! | `unfinished` | the unfinished run of a state folder, without anything else of the project |
 //! | `error` | why nothing can be wired |

@@ -7,7 +7,7 @@ use honey_ports::store::StateStore as _;
 use honey_state::{Options, Store};
 
 /// The run that nobody finished and nobody is at work on, with what ends it. None where there
-/// is no such folder, or where that cannot be told. Changes nothing.
+/// is no such folder, or where that cannot be determined. Changes nothing.
 pub async fn unfinished(folder: &Path, operator: &str) -> Option<(String, Ending)> {
     // Opening a store makes its folder: a project without one has no runs.
     if !folder.is_dir() {

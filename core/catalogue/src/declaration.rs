@@ -17,7 +17,7 @@ pub struct Declaration {
     /// What it is.
     #[serde(default)]
     pub description: String,
-    /// What it can be told, by name.
+    /// What it can be given, by name.
     #[serde(default)]
     pub parameters: BTreeMap<String, Parameter>,
     /// Secrets that its objects refer to; the configuration makes them.
@@ -27,7 +27,7 @@ pub struct Declaration {
     pub phases: Vec<Phase>,
 }
 
-/// Something a catalogue can be told.
+/// Something a catalogue can be given.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Parameter {

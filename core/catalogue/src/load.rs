@@ -95,14 +95,14 @@ impl Catalogue {
         }
     }
 
-    /// The name that a Helm chart is told, and the namespace of objects that name none.
+    /// The name that a Helm chart is given, and the namespace of objects that name none.
     #[must_use]
     pub fn released(self, name: &str, namespace: &str) -> Self {
         let (name, namespace) = (name.to_owned(), namespace.to_owned());
         Self { release: Release { name, namespace, ..self.release }, ..self }
     }
 
-    /// The version of Kubernetes that a Helm chart is told: what it needs, and what it writes, depends on that.
+    /// The version of Kubernetes that a Helm chart is given: what it needs, and what it writes, depends on that.
     #[must_use]
     pub fn for_kubernetes(self, version: &str) -> Self {
         Self { release: Release { kubernetes: version.to_owned(), ..self.release }, ..self }

@@ -89,7 +89,7 @@ impl File<'_> {
         }
     }
 
-    /// Whether of two equal keys the template spells out one alone: it was told the other.
+    /// Whether of two equal keys the template spells out one alone: it was given the other.
     fn is_filled_in(&self, error: &honey_yaml::Error) -> bool {
         let key = error.subject.as_deref().filter(|_| error.first.is_some() && !self.lines.same());
         key.is_some_and(|key| self.template.matches(key).count() == 1)

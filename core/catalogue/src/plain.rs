@@ -42,7 +42,7 @@ pub(crate) struct Folder {
     pub(crate) declaration: Declaration,
 }
 
-/// What a chart is told beside its values.
+/// What a chart is given beside its values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Release {
     pub(crate) name: String,
@@ -151,7 +151,7 @@ pub(crate) fn render(
     values: &BTreeMap<String, Value>,
 ) -> Result<Vec<RenderedObject>, Vec<Diagnostic>> {
     if let Some(name) = values.keys().next().filter(|_| *kind != Plain::Chart) {
-        let text = format!("`{}` is told to manifests that take no parameters", visible(name, 80));
+        let text = format!("`{}` is given to manifests that take no parameters", visible(name, 80));
         let help = "only a Helm chart or a catalogue.toml takes `[stack.parameters]`";
         return Err(vec![
             Diagnostic::error(codes::CATALOGUE_BAD_PARAMETER, text).with_help(help).at("stack.parameters"),

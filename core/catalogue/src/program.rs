@@ -13,7 +13,7 @@ const LIMIT: Duration = Duration::from_mins(2);
 /// The longest text that is taken from one.
 const MOST: u64 = 64 * 1024 * 1024;
 
-/// What the first of these programs that is installed prints, told `input`. `help` is for a machine that has none.
+/// What the first of these programs that is installed prints, given `input`. `help` is for a machine that has none.
 pub(crate) fn run(programs: &[(&str, &[&str])], input: &str, help: &str) -> Result<String, Diagnostic> {
     for (program, arguments) in programs {
         let mut command = Command::new(program);

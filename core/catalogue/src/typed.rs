@@ -66,7 +66,7 @@ fn kind<T: JsonSchema + Resource>(schemas: &mut SchemaGenerator) -> ((&'static s
     ((T::API_VERSION, T::KIND), schemas.subschema_for::<T>())
 }
 
-/// The first value of another type than its field has. Secrets are told of elsewhere, without their values.
+/// The first value of another type than its field has. Secrets are reported elsewhere, without their values.
 pub(crate) fn misfit(object: &Value) -> Option<Misfit> {
     if is_secret(object) {
         return None;
@@ -82,7 +82,7 @@ pub fn unknown_fields(object: &Value) -> Vec<String> {
         // What a cluster says of an object is often left in its manifest, and is never applied.
         all.remove("status");
         if is_secret(object) {
-            // Whether it is base64 is told elsewhere.
+            // Whether it is base64 is reported elsewhere.
             all.remove("data");
         }
     }

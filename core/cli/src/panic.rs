@@ -1,5 +1,5 @@
 //! When honey itself fails: where, never with what. A message could hold a
-//! value that nobody may see, so only the place in the source is told; then the
+//! value that nobody may see, so only the place in the source is reported; then the
 //! command that ends the run which was left unfinished, where there is one.
 
 use std::{
@@ -23,7 +23,7 @@ pub(crate) fn install() {
 
 /// After a command ended so: what it, or one before it, left unfinished.
 pub(crate) fn report_unfinished(context: &Context) {
-    // The same may fail again on the way, and is told already.
+    // The same may fail again on the way, and is reported already.
     set_hook(Box::new(|_| {}));
     if let Ok(Some((run, ending))) = catch_unwind(AssertUnwindSafe(|| wire::unfinished(context))) {
         context.output.message(&format!("  help: the run {run} was not finished; {}", ending.describe()));

@@ -79,7 +79,7 @@ impl From<FlowError> for Failure {
     }
 }
 
-/// Failed operations; one failure that several met is told once.
+/// Failed operations; one failure that several met is reported once.
 fn stopped(failed: &[(honey_model::Address, Fault)]) -> Vec<Diagnostic> {
     let mut groups: Vec<(&Fault, Vec<&honey_model::Address>)> = Vec::new();
     for (address, fault) in failed {
@@ -129,7 +129,7 @@ pub(crate) fn with_session<T>(
 }
 
 /// The run of this project that nobody finished and nobody is at work on, with what ends it. None
-/// where there is no project, or where that cannot be told.
+/// where there is no project, or where that cannot be determined.
 pub(crate) fn unfinished(context: &Context) -> Option<(String, Ending)> {
     let loaded = context.load(None).ok()?;
     let folder = honey_app::state_folder(&loaded.config, &honey_app::base(&loaded).ok()?);

@@ -500,7 +500,7 @@ fn acknowledged_warnings_are_not_shown() {
         "with the hint to its page: {}",
         seen(&run(values))
     );
-    // With `--json` standard output is one document, and progress is still told beside it.
+    // With `--json` standard output is one document, and progress is still reported beside it.
     let quiet = run(&format!("{values}[diagnostics]\nacknowledge = [\"HNY0107\"]\n"));
     assert!(quiet.status.success() && !seen(&quiet).contains("HNY0107"), "{}", seen(&quiet));
     assert!(String::from_utf8_lossy(&quiet.stderr).contains("refresh"), "{}", seen(&quiet));

@@ -62,7 +62,7 @@ pub async fn turn(context: &CallContext, cluster: &dyn Cluster, open: bool, epoc
         .with_help("`kubectl get validatingadmissionpolicy honey-singletons -o yaml` shows the guard"))
 }
 
-/// Closes the guard of `instance` where something more important has to go on: what keeps it from that is told.
+/// Closes the guard of `instance` where something more important has to go on: what keeps it from that is reported.
 pub async fn try_to_close(context: &CallContext, cluster: &dyn Cluster, instance: &str, epoch: u64) {
     if let Err(fault) = turn(context, cluster, false, epoch).await {
         let message = format!(

@@ -1,5 +1,5 @@
 //! Jobs that change data which all instances share run one after another: of two `goose up` at once both make the same
-//! change. A run that was given up leaves its Job at work, and another operator's may have started one.
+//! change. A run that was abandoned leaves its Job at work, and another operator's may have started one.
 
 use std::time::Duration;
 

@@ -14,7 +14,7 @@ use serde_json::Value;
 pub struct Api<'a> {
     /// The cluster.
     pub cluster: &'a dyn Cluster,
-    /// How its calls are made: deadline, who is told, who may stop them.
+    /// How its calls are made: deadline, who is notified, who may stop them.
     pub context: &'a CallContext,
 }
 
@@ -29,7 +29,7 @@ pub fn node_object(name: &str) -> ObjectName {
 }
 
 /// Takes a node out of its cluster, with the pods of singletons that are bound to it: the guard lets no garbage collector
-/// do that. Only where nothing runs there any more, or its machine is given up. Gone already counts as done.
+/// do that. Only where nothing runs there any more, or its machine is abandoned. Gone already counts as done.
 ///
 /// # Errors
 /// Where the cluster does not answer, or the node does not go.

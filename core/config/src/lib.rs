@@ -14,7 +14,7 @@
 //! | `path` | paths into the configuration, as findings name them |
 //! | `suggest` | the known word that a misspelt one was meant to be |
 //! | `report` | findings to one list with places |
-//! | `settings` | what plugins are told, against their own schemas |
+//! | `settings` | what plugins are given, against their own schemas |
 //! | `scheduled` | the part with which a cluster looks after standbys |
 //! | `reference` | JSON Schema and the Markdown reference |
 //!

@@ -1,5 +1,5 @@
 //! Findings to one list with places: where each stands in the file, or which
-//! variable or flag it came from; the same mistake at several places is told once.
+//! variable or flag it came from; the same mistake at several places is reported once.
 
 use std::collections::HashMap;
 

@@ -51,7 +51,7 @@ pub struct Config {
     /// What a cutover waits for, and how long production is watched after it.
     #[serde(default)]
     pub cutover: CutoverSettings,
-    /// Who is told when a standby is not ready any more: by `honey readiness --notify`.
+    /// Who is notified when a standby is not ready any more: by `honey readiness --notify`.
     #[serde(default)]
     pub notify: Option<Notify>,
     /// Things that all instances share: databases, buckets, tokens …, by name.
@@ -188,7 +188,7 @@ pub enum TaintEffect {
     NoExecute,
 }
 
-/// What each machine must have, in no vendor's words. What is not said may be anything.
+/// What each machine must have, independent of any vendor. What is not said may be anything.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
 pub struct Machine {
@@ -483,7 +483,7 @@ pub struct Dns {
     #[serde(default)]
     pub ipv6: bool,
     /// Before k3s starts on a machine, the machine asks a name in this zone whether its cluster may. `honey failover`
-    /// changes that name: a cluster that was given up for dead starts no second worker when somebody switches it on. By
+    /// changes that name: a cluster that was declared dead starts no second worker when somebody switches it on. By
     /// default where there are several instances.
     #[serde(default)]
     pub start_fence: Option<bool>,

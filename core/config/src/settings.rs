@@ -99,7 +99,7 @@ fn table(entries: &Map<String, Value>, schema: &Value, at: &Path, whole: bool, f
         found.push(Diagnostic::error(codes::MISSING_KEY, text).with_help(help).at(path::render(at)));
     }
     let required = schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    // A misspelt key is told as such; that it is missing too helps nobody.
+    // A misspelt key is reported as such; that it is missing too helps nobody.
     for key in required.filter(|key| whole && !entries.contains_key(*key) && !misspelt.contains(key)) {
         let about = schema["properties"][key]["description"].as_str().unwrap_or_default();
         let text = format!("`{}` lacks `{key}`", path::render(at));

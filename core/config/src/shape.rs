@@ -181,7 +181,7 @@ pub(crate) fn check(
                 }
             }
             let required = schema.get("required").and_then(Json::as_array).into_iter().flatten();
-            // A misspelt key is told as such; that it is missing too helps nobody.
+            // A misspelt key is reported as such; that it is missing too helps nobody.
             let misspelt = |missing: &str| {
                 let mut strange = entries.keys().filter(|key| entry(schema, key).is_none());
                 strange.any(|key| meant(key, entries, schema) == Some(missing))

@@ -65,7 +65,7 @@ checks! {
         "a create that is repeated finds its first object",
         "put marks on what you create, and let read without an id look for them";
     OwnersAreRespected = "owners-are-respected":
-        "objects of another owner and of nobody are told as such and never taken over by a create",
+        "objects of another owner and of nobody are reported as such and never taken over by a create",
         "put owner and address on what you create (marks::Marks) and tell ownership from them";
     UpdateConverges = "update-converges":
         "after an update, read finds what was wanted; the same update again changes nothing",

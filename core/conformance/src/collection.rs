@@ -96,7 +96,7 @@ fn no_content() -> u16 {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Page {
-    /// Query parameter of the page: a number from 1, or what `next` told.
+    /// Query parameter of the page: a number from 1, or what `next` returned.
     pub number: String,
     /// Query parameter of the size.
     pub size: String,
@@ -105,7 +105,7 @@ pub struct Page {
     pub most: usize,
     /// JSON pointer to what tells the next page.
     pub next: String,
-    /// What is told there.
+    /// What is returned there.
     #[serde(default)]
     pub next_is: Next,
     /// JSON pointer to the number of all objects.
@@ -117,7 +117,7 @@ fn twenty() -> usize {
     20
 }
 
-/// How the next page is told.
+/// How the next page is given.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Next {

@@ -196,7 +196,7 @@ impl Rest {
         value[&collection.id] = id_value(collection.ids, &id);
         let mut response = value.clone();
         if let Value::Object(fields) = &mut value {
-            // What is told once is told with the create.
+            // What is returned once is returned with the create.
             fields.retain(|field, inner| {
                 !collection.hidden.contains(field) && !is_returned_once(&collection.new, field, inner)
             });

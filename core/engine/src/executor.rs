@@ -72,7 +72,7 @@ pub struct Run<'a> {
     pub retry: Retry,
     /// The operator's request to stop. Also set when the lock is lost.
     pub cancel: Cancel,
-    /// Who is told.
+    /// Who is notified.
     pub progress: Progress,
     /// The owner mark of a scope.
     pub owner: OwnerOf,

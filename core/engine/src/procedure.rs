@@ -33,7 +33,7 @@ pub trait ProcedureStep: Serialize + Send + Sync {
 pub struct Surroundings<'a> {
     /// Held by this process.
     pub lock: &'a dyn Lock,
-    /// Who is told.
+    /// Who is notified.
     pub progress: &'a Progress,
     /// The operator's request to stop.
     pub cancel: &'a Cancel,

@@ -51,7 +51,7 @@ pub fn state(plan: &Plan, saved: Option<State>, ledger: &Ledger) -> Result<State
     Ok(state)
 }
 
-/// Remembers what a run that is given up had begun to make, and how far it came.
+/// Remembers what a run that is abandoned had begun to make, and how far it came.
 pub fn remember_begun(state: &mut State, ledger: &Ledger) {
     let operations = ledger.plan().into_iter().flat_map(|plan| &plan.operations);
     for operation in operations {

@@ -27,7 +27,7 @@ struct Objects {
     all: BTreeMap<Address, Found>,
     made: BTreeMap<Address, u64>,
     asked: Vec<Asked>,
-    /// Whether a new object is told of before it is whole.
+    /// Whether a new object is reported before it is whole.
     in_two_steps: bool,
     /// Whether an object is looked up by its id alone where there is one.
     by_id: bool,

@@ -1,4 +1,4 @@
-//! People who are told something.
+//! People who are notified something.
 
 use std::sync::{Arc, Mutex};
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Corruption, Reply, Request, TaskFault, Upstream};
 
-/// How `Retry-After` is told.
+/// How `Retry-After` is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetryAfter {
@@ -75,7 +75,7 @@ pub enum Effect {
         ms: u64,
     },
     /// The vendor gets the request twice, as from a proxy that tries again; the
-    /// second reply is told.
+    /// second reply is returned.
     DeliveredTwice,
     /// The vendor acts; a reply of success is changed.
     Corrupt(Corruption),

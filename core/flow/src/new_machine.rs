@@ -77,7 +77,7 @@ impl NewMachines {
             }
     }
 
-    /// What keeps honey from that is told by whoever connects.
+    /// What keeps honey from that is reported by whoever connects.
     async fn forget_before(&self, instance: &str, made: &Found) {
         let Some(instance) = self.session.config.instances.get(instance) else { return };
         let Ssh { user, port, identity } = instance.ssh.clone();

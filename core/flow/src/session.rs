@@ -1,4 +1,4 @@
-//! One run's surroundings: configuration, ports, who is told, who may stop it.
+//! One run's surroundings: configuration, ports, who is notified, who may stop it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,7 +49,7 @@ pub struct Session {
     pub honey: String,
     /// The outside.
     pub ports: Ports,
-    /// Who is told.
+    /// Who is notified.
     pub progress: Progress,
     /// Who may stop it.
     pub cancel: Cancel,

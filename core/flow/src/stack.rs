@@ -231,7 +231,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     Ok(Rendered { objects: Some(objects), kept, diagnostics })
 }
 
-/// The main source with what a Helm chart is told of its release.
+/// The main source with what a Helm chart is given of its release.
 fn released(session: &Session, stack: &Stack, catalogue: Catalogue) -> Catalogue {
     let name = stack.release.as_ref().unwrap_or(&session.config.project.name);
     chart_capabilities::of_cluster(catalogue.released(name, &stack.namespace), &session.config.cluster.k3s)

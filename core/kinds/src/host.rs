@@ -41,7 +41,7 @@ fn settings(file: &str) -> BTreeMap<String, String> {
     lines.map(|(key, value)| (key.trim().to_owned(), value.trim().to_owned())).collect()
 }
 
-/// What sshd is told; nothing leaves it as its system has it.
+/// What sshd is given; nothing leaves it as its system has it.
 fn sshd_file(desired: &Host) -> &'static str {
     if desired.harden_ssh { HARDENED_SSH } else { "" }
 }

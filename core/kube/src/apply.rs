@@ -174,7 +174,7 @@ pub(crate) async fn owners_in_the_way(
         Ok(_) => Ok(Vec::new()),
         Err(refusal) => match refusal.error.as_ref().and_then(fault::owners) {
             Some(owners) => Ok(owners.into_iter().filter(|owner| owner.manager != FIELD_MANAGER).collect()),
-            // Conflicts are told first: there are none.
+            // Conflicts are reported first: there are none.
             None if clearing(&refusal, object).is_some() => Ok(Vec::new()),
             None => Err(refusal.fault),
         },

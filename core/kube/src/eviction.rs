@@ -38,7 +38,7 @@ impl<'a> PodIdentity<'a> {
             _ => Err(Fault::new(
                 FaultClass::Malformed,
                 fault::MALFORMED,
-                "the API told of a pod without namespace, name or uid",
+                "the API returned a pod without namespace, name or uid",
             )),
         }
     }

@@ -28,7 +28,7 @@ pub(crate) async fn is_outdated(
     if !matches!(name.kind.as_str(), "Deployment" | "DaemonSet") {
         return false;
     }
-    // What cannot be read is told by who waits for it.
+    // What cannot be read is reported by whoever waits for it.
     let Ok(Some(workload)) = cluster.read(context, name).await else { return false };
     if !ready::observed(&workload) {
         return true;

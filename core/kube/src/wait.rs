@@ -1,4 +1,4 @@
-//! Waiting until an object is ready, with what happens told meanwhile.
+//! Waiting until an object is ready, with what happens reported meanwhile.
 
 use std::time::{Duration, Instant};
 

@@ -184,7 +184,7 @@ fn code_of(signal: Signal) -> u8 {
 
 fn why_not(last: Option<Says>) -> &'static str {
     match last {
-        Some(Says::Fenced) => "not run here: a failover gave this cluster up, and another one runs it",
+        Some(Says::Fenced) => "not run here: a failover abandoned this cluster, and another one runs it",
         _ => "not run here: no DNS server says that this cluster may",
     }
 }

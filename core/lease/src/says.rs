@@ -3,7 +3,7 @@
 /// The address of a cluster that may start singletons. Both are of the network for documentation (RFC 5737): nobody is
 /// ever sent there.
 pub const MAY_START: &str = "192.0.2.2";
-/// The address of a cluster that a failover gave up: another one runs them.
+/// The address of a cluster that a failover abandoned: another one runs them.
 pub const FENCED: &str = "192.0.2.1";
 
 /// What the name says of a cluster. Where both are heard, the greater one counts.

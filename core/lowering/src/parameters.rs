@@ -37,7 +37,7 @@ pub fn hide(parameters: &mut BTreeMap<String, Value>) -> StandIns {
 fn hide_in(value: &mut Value, hidden: &mut StandIns) {
     match value {
         Value::String(text) if !Template::is_plain(text) => {
-            // One that is malformed is told by who checks the configuration.
+            // One that is malformed is reported by whoever checks the configuration.
             if let Ok(parts) = Template::parse(text) {
                 *text = parts.into_iter().map(|part| stand_in(part, hidden)).collect();
             }

@@ -1,5 +1,5 @@
 //! The start fence: one name for each instance that says whether its cluster may start. Its machines ask before k3s
-//! does, and singletons with a lease ([`honey_lease`]) as long as they work. A cluster that a failover gave up for dead
+//! does, and singletons with a lease ([`honey_lease`]) as long as they work. A cluster that a failover abandoned for dead
 //! believes to be the active one; it hears otherwise from outside.
 //!
 //! The records stand for every name below it: each question can be for a name that no resolver has an old answer for. They
@@ -29,7 +29,7 @@ pub fn start_fence_sets(instance: &str) -> [(Address, Wording); 2] {
 }
 
 /// The name below which the machines and the leases of an instance ask; none without a fence. Leases bring one along, and so
-/// does a second instance: one of the two may be given up for dead.
+/// does a second instance: one of the two may be declared dead.
 pub fn start_fence_name(config: &Config, instance: &str) -> Option<String> {
     let has_leases = config.stack.as_ref().is_some_and(|stack| stack.lease.is_some());
     let has_standby = config.instances.len() > 1;

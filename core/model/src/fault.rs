@@ -79,14 +79,14 @@ pub struct VendorError {
     pub status: u16,
     /// The vendor's own code.
     pub code: String,
-    /// The vendor's own words.
+    /// The vendor's message.
     pub message: String,
     /// For a support request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
 }
 
-/// A failed call. `Display` is one line: who, what, and the vendor's words.
+/// A failed call. `Display` is one line: who, what, and the vendor's message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, thiserror::Error)]
 pub struct Fault {
     /// Decides what happens next.

@@ -21,7 +21,7 @@ pub struct Revision {
     pub who: String,
     /// The version of honey that applied it.
     pub honey: String,
-    /// The operator's words, or `rollback to 3`; may be empty.
+    /// The operator's message, or `rollback to 3`; may be empty.
     pub why: String,
     /// The revision that it is again, where a rollback made it; 0 where that is older than all that are kept.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,7 +48,7 @@ pub struct RevisionSummary {
     pub at_ms: u64,
     /// `user@host`
     pub who: String,
-    /// The operator's words; may be empty.
+    /// The operator's message; may be empty.
     pub why: String,
     /// The images of its workloads, each once.
     pub images: Vec<String>,

@@ -111,7 +111,7 @@ impl Record {
     }
 }
 
-/// Something that a run began to make and was given up before it was done: an order that is under way, say.
+/// Something that a run began to make and was abandoned before it was done: an order that is under way, say.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Begun {
@@ -121,7 +121,7 @@ pub struct Begun {
     pub driver: String,
     /// The vendor's id, as far as it was known; else empty.
     pub id: String,
-    /// How far it came, in the driver's own words.
+    /// How far it came, as the driver describes it.
     pub progress: Value,
 }
 
@@ -168,7 +168,7 @@ pub struct State {
     /// be asked to keep images.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tags: BTreeMap<String, String>,
-    /// What runs that were given up had begun to make: the next one that makes it goes on there. And what came back with a
+    /// What runs that were abandoned had begun to make: the next one that makes it goes on there. And what came back with a
     /// snapshot of etcd: the next one deletes it again.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub begun: BTreeMap<Address, Begun>,
@@ -203,7 +203,7 @@ impl State {
         self.resources.keys().any(|address| address.scope() == instance)
     }
 
-    /// What runs that were given up had begun to make and no record has, as records of all that is known: whose, and its
+    /// What runs that were abandoned had begun to make and no record has, as records of all that is known: whose, and its
     /// id. One without an id cannot be looked for.
     pub fn begun_records(&self) -> impl Iterator<Item = (Address, Record)> {
         let unrecorded = self

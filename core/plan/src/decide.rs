@@ -156,7 +156,7 @@ fn found_decision(
     }
 }
 
-/// What a run that was given up had changed is recorded as it was before, so it is seen through also where nothing differs any
+/// What a run that was abandoned had changed is recorded as it was before, so it is seen through also where nothing differs any
 /// more.
 pub(crate) fn seen_through(node: &Node<'_>, decision: Decision, state: &State) -> Decision {
     match decision {
@@ -294,7 +294,7 @@ fn owned(
             let summary = format!("{} exists as {} and belongs to {owner}", node.address, found.id);
             Err(Diagnostic::error(codes::FOREIGN_OBJECT, summary)
                 .at(node.origin())
-                .with_help("choose another name, or have its owner give it up"))
+                .with_help("choose another name, or have its owner release it"))
         }
     }
 }
@@ -314,7 +314,7 @@ fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
     diagnostic
 }
 
-/// One failure that kept several things from being read is told once, at the first of them.
+/// One failure that kept several things from being read is reported once, at the first of them.
 pub(crate) fn fold_failures(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
     fn address(finding: &Diagnostic) -> Option<&str> {
         [UNREADABLE, NOT_OFFERED].contains(&finding.code).then(|| finding.summary.split(' ').next()).flatten()

@@ -231,7 +231,7 @@ pub struct Plan {
     /// What that revision is. Set by the caller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<RevisionSummary>,
-    /// Why it is applied, in the operator's words. Set by the caller.
+    /// Why it is applied: the operator's message. Set by the caller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     /// What the command line laid over the configuration's files: applied with it, a saved plan finds the

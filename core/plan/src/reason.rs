@@ -14,7 +14,7 @@ pub enum Reason {
         /// What has to be there first.
         until: Vec<Address>,
     },
-    /// A run that was given up began it; the next one goes on there.
+    /// A run that was abandoned began it; the next one goes on there.
     Begun,
     /// It is recorded and not there any more.
     Gone {

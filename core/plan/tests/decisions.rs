@@ -393,7 +393,7 @@ fn every_failed_look_is_listed_and_no_plan_is_made() {
     let result = plan_with(&wanted, &observed, &State::empty("l"), options(Purpose::Apply));
     let findings = result.unwrap_err();
     let codes: Vec<&str> = findings.iter().map(|finding| finding.code.as_str()).collect();
-    assert_eq!(codes, ["HNY0206", "HNY0209"], "the same failure is told once");
+    assert_eq!(codes, ["HNY0206", "HNY0209"], "the same failure is reported once");
     assert!(findings[0].summary.contains("w/a") && findings[0].summary.contains("w/c"), "{findings:?}");
 }
 

@@ -1,5 +1,5 @@
 //! The time by which waits and deadlines of plugins are measured. Rehearsals
-//! skip waits: each moves the clock on instead of passing. What guests are told
+//! skip waits: each moves the clock on instead of passing. What guests are given
 //! as the wall clock stays the real one.
 
 use std::{

@@ -61,7 +61,7 @@ impl Cache {
     }
 }
 
-/// The keys that one call is expected to fill; given up when the call ends.
+/// The keys that one call is expected to fill; released when the call ends.
 pub(crate) struct Expected {
     cache: Arc<Mutex<Cache>>,
     pub(crate) keys: Vec<String>,

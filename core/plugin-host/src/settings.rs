@@ -46,7 +46,7 @@ pub struct HostSettings {
 }
 
 impl HostSettings {
-    /// Without a cache on disk, host facts or anybody who is told; 10 s of computing for a call.
+    /// Without a cache on disk, host facts or anybody who is notified; 10 s of computing for a call.
     pub fn new(secrets: Arc<dyn Secrets>) -> Self {
         Self {
             cache_directory: None,

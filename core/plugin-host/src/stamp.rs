@@ -1,4 +1,4 @@
-//! What can be told of an artifact before anything of it is compiled or run.
+//! What can be determined of an artifact before anything of it is compiled or run.
 
 use honey_plugin_pack::{Artifact, SectionError};
 

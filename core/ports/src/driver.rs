@@ -98,7 +98,7 @@ pub trait Driver: Send + Sync {
     /// as theirs.
     ///
     /// # Errors
-    /// Where this cannot be told: nobody answers, or lets honey in. A missing object is no fault.
+    /// Where this cannot be determined: nobody answers, or lets honey in. A missing object is no fault.
     async fn read(&self, context: &CallContext, target: Target<'_>) -> Result<Option<Found>, Fault>;
 
     /// Brings one object to what the request says, and returns when that is done and not merely begun.

@@ -28,7 +28,7 @@ pub struct HostTarget {
     pub user: Option<String>,
     /// Path of a private key file, where not the configured one.
     pub identity: Option<String>,
-    /// Public host keys that the provider told us; empty: recorded on first use.
+    /// Public host keys that the provider reported; empty: recorded on first use.
     pub host_keys: Vec<String>,
 }
 

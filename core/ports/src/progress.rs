@@ -1,4 +1,4 @@
-//! What is going on, told as it happens. Views decide how to show it.
+//! What is going on, reported as it happens. Views decide how to show it.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Waiting for something outside, told as it goes, ended by the operator.
+//! Waiting for something outside, reported as it goes, ended by the operator.
 
 use std::time::Duration;
 

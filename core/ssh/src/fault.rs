@@ -1,4 +1,4 @@
-//! Codes of everything that can go wrong with a host, and how ssh's words and
+//! Codes of everything that can go wrong with a host, and how ssh's messages and
 //! a script's failures become faults.
 
 use honey_model::{Code, Fault, FaultClass, codes, text::visible};
@@ -65,7 +65,7 @@ pub const TUNNEL: Code = codes::TUNNEL_PORT_TAKEN;
 /// A command of etcd's failed on the host.
 pub const ETCD: Code = codes::ETCD_COMMAND_FAILED;
 
-/// Longest piece of a host's words in a message.
+/// Longest piece of a host's output in a message.
 const MESSAGE_LIMIT: usize = 600;
 
 /// Turns the log of a failed ssh master into a fault.
@@ -81,7 +81,7 @@ pub(crate) fn connecting(name: &str, log: &str) -> Fault {
         })
         .collect();
     let message = visible(&lines.join("; "), MESSAGE_LIMIT);
-    // A name may have several addresses: those that were tried in vain before are told in lines of debug.
+    // A name may have several addresses: those that were tried in vain before are reported in lines of debug.
     let has = |needle: &str| {
         log.lines().any(|line| !line.trim_start().starts_with("debug") && line.contains(needle))
     };
@@ -144,7 +144,7 @@ pub(crate) fn connecting(name: &str, log: &str) -> Fault {
     .with_help("honey tries again; if it stays so, look at the host's ssh service")
 }
 
-/// The same of one that was given up: it may have waited for the operator.
+/// The same of one that was abandoned: it may have waited for the operator.
 pub(crate) fn hanging(name: &str, log: &str) -> Fault {
     let taken = log.rsplit_once("Server accepts key: ").map(|(_, after)| after);
     let Some(after) = taken.filter(|after| !after.contains("Authentications that can continue")) else {

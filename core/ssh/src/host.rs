@@ -221,7 +221,8 @@ impl SshHost {
         let sent = aside(move || local_binary::check(&owned, pin.as_deref())).await?;
         let mut digest = String::new();
         for place in ["/usr/local/bin/k3s", script::SENT_BINARY] {
-            let answer = self.ask(context, &script::digest(place), ANSWER_LIMIT, "a look at k3s").await?;
+            let answer =
+                self.ask(context, &script::digest(place), ANSWER_LIMIT, "reading the state of k3s").await?;
             answer.result("digest").unwrap_or_default().clone_into(&mut digest);
             if digest == sent.sha256 {
                 return Ok(sent);
@@ -229,7 +230,7 @@ impl SshHost {
         }
         // The call before may have ended in the middle: over a slow link one is not enough.
         let begun = script::read(script::SENT_BINARY, 0);
-        let answer = self.ask(context, &begun, ANSWER_LIMIT, "a look at k3s").await?;
+        let answer = self.ask(context, &begun, ANSWER_LIMIT, "reading the state of k3s").await?;
         let size = answer.result("read").and_then(|text| text.strip_prefix("large ")?.parse::<u64>().ok());
         let (owned, size) = (path.to_owned(), size.unwrap_or(0));
         let mut parts = aside(move || local_binary::Parts::behind(&owned, size, &digest)).await?;
@@ -248,7 +249,7 @@ async fn aside<T: Send + 'static>(
     done.map_err(|error| Fault::new(FaultClass::Internal, codes::INTERNAL, error.to_string()))?
 }
 
-/// Takes secrets out of a host's words, in clear and as they were sent.
+/// Takes secrets out of a host's output, in clear and as they were sent.
 fn without(text: String, secrets: &[&Secret]) -> String {
     let mut text = text;
     for secret in secrets {
@@ -278,7 +279,9 @@ impl Host for SshHost {
             drop(connection);
             let answer = match kept {
                 Some(answer) => answer,
-                None => self.ask(context, &script.finish(), ANSWER_LIMIT, "the look at the host").await?,
+                None => {
+                    self.ask(context, &script.finish(), ANSWER_LIMIT, "reading the facts of the host").await?
+                }
             };
             let mut facts = facts::parse(answer.result("facts").ok_or_else(|| self.malformed("facts"))?)?;
             // By another port the address is a router's, for all machines behind it.

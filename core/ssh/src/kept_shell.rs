@@ -3,7 +3,7 @@
 //! A channel, a login and `sudo` cost a host half of what its look costs. What
 //! waits for something looks again and again; from the second look over a
 //! connection on, it sends only its calls. Nothing else goes this way: a shell
-//! that answers oddly is given up, and the look is asked for by itself, whose
+//! that answers oddly is abandoned, and the look is asked for by itself, whose
 //! outcome tells why.
 
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
@@ -50,7 +50,7 @@ struct Shell {
 
 impl KeptShell {
     /// The answer of a look; `None` where it has to be asked for by itself.
-    /// A look that is given up midway takes the shell along.
+    /// A look that is abandoned midway takes the shell along.
     pub(crate) async fn ask(
         &self,
         session: &Arc<Session>,

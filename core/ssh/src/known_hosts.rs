@@ -1,4 +1,4 @@
-//! Which host key a host may show: the ones a provider told us, else the one
+//! Which host key a host may show: the ones a provider reported, else the one
 //! recorded on first use. A changed key is never accepted.
 
 use std::{

@@ -23,12 +23,12 @@ pub struct Options {
     pub lease: Duration,
     /// The clock.
     pub now: Now,
-    /// Who is told of notices.
+    /// Who is notified of notices.
     pub progress: Progress,
 }
 
 impl Options {
-    /// 20 earlier states and journals, a lease of one minute, this machine's clock, and nobody who is told.
+    /// 20 earlier states and journals, a lease of one minute, this machine's clock, and nobody who is notified.
     pub fn new(who: impl Into<String>) -> Self {
         Self {
             who: who.into(),

@@ -33,7 +33,7 @@ impl ProcessIdentity {
         }
     }
 
-    /// Whether the process that was here is gone; `None` where that cannot be told from this process.
+    /// Whether the process that was here is gone; `None` where that cannot be determined from this process.
     pub(crate) fn is_gone(&self, pid: u32) -> Option<bool> {
         self.ended_by(&Self::of(pid), || is_there(pid))
     }

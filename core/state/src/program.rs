@@ -119,7 +119,7 @@ impl Programs {
 }
 
 /// Adds the first bytes that come out of a program, `most` in all. The others are read, too: it must not wait for a reader.
-/// Nothing that was read is lost where this is given up.
+/// Nothing that was read is lost where this is abandoned.
 async fn fill(bytes: &mut Vec<u8>, most: u64, pipe: Option<impl AsyncRead + Unpin>) {
     let Some(mut pipe) = pipe else { return };
     while (bytes.len() as u64) < most {

@@ -36,7 +36,7 @@ pub fn render(findings: &[Diagnostic], theme: &Theme, read: &dyn Fn(&str) -> Opt
     text
 }
 
-/// Renders a failed call: who, what, the vendor's words, and what to do.
+/// Renders a failed call: who, what, the vendor's message, and what to do.
 pub fn fault(fault: &Fault, theme: &Theme) -> String {
     let mut finding = Diagnostic::error(fault.code.clone(), fault.to_string());
     finding.help.clone_from(&fault.help);

@@ -115,7 +115,7 @@ impl Output {
         to.write_all(b"\n")
     }
 
-    /// Whether a program waits for a document on standard output: what fails after it is told on standard error.
+    /// Whether a program waits for a document on standard output: what fails after it is reported on standard error.
     pub fn awaits_document(&self) -> bool {
         self.json && !self.documented.load(Ordering::Relaxed)
     }

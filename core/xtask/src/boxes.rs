@@ -1,4 +1,4 @@
-//! `cargo xtask boxes`: machines to test on, by hand. What they are is told in
+//! `cargo xtask boxes`: machines to test on, by hand. What they are is described in
 //! tests/boxes.
 
 use clap::{Subcommand, ValueEnum};

@@ -41,11 +41,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     command.args(&arguments.names);
     let status = command.status().map_err(|error| Failure::Start { program: "run".to_owned(), error })?;
-    if status.success() {
-        Ok(())
-    } else {
-        Err(Failure::Holds("not every case is as it should be".to_owned()))
-    }
+    if status.success() { Ok(()) } else { Err(Failure::Holds("not every case passed".to_owned())) }
 }
 
 /// The cases, where this machine has them.

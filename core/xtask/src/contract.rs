@@ -98,7 +98,7 @@ struct Reason {
     why: String,
 }
 
-/// Told in one line where nothing can be compared with the vendors' own words.
+/// Reported in one line where nothing can be compared with the vendors' specifications and examples.
 const NO_SPECIFICATIONS: &str = "the vendor contract was not checked, only the lab's own rules: give --specs, or set HONEY_SPECS to a folder with the vendors' specifications";
 
 /// Runs the verb.

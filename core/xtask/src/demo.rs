@@ -1,6 +1,6 @@
 //! `cargo xtask demo`: the runbook's story, start to end, on the lab.
 //!
-//! Only the honey binary is used, as an operator would; what it did is told by
+//! Only the honey binary is used, as an operator would; what it did is reported by
 //! the lab, which knows nothing of honey.
 //!
 //! | File | What it has |

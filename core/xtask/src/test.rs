@@ -91,7 +91,7 @@ fn one_package(package: &str, features: &[&str]) -> Result<Compiled, Failure> {
     compile::run(tests)
 }
 
-/// Told in one line where nothing can be compared with the vendors' own words.
+/// Reported in one line where nothing can be compared with the vendors' specifications and examples.
 const NO_SPECIFICATIONS: &str = "the vendor contract was not checked: set HONEY_SPECS to a folder with the vendors' specifications
 (api.ovh.com/console, docs.hetzner.cloud/cloud.spec.json, github.com/cloudflare/api-schemas, neon.com/api_spec/release/v2.json,
 backblaze.com/apidocs, your Gitea's /swagger.v1.json)";

@@ -100,7 +100,7 @@ fn broken(text: &str, from: usize, error: &serde_json::Error) -> Error {
         text[from..].split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
     let at = from + line_start + error.column().saturating_sub(1);
     let full = error.to_string();
-    // The place is told elsewhere. What serde_json says of itself holds nothing of the text.
+    // The place is reported elsewhere. What serde_json says of itself holds nothing of the text.
     let message = full.split(" at line ").next().unwrap_or_default();
     Error::new(format!("not well-formed JSON: {message}"), Position::of(text, at..at + 1))
         .with_help("kubectl reads what begins with `{` as JSON; a first line `---` has it read as YAML")

@@ -1,5 +1,5 @@
 //! The vendor's example answers, where they are at hand: each is read as the
-//! reply to the call that would get it, or becomes a fault in the vendor's words.
+//! reply to the call that would get it, or becomes a fault with the vendor's message.
 
 use honey_plugin_b2::{B2, wire};
 use honey_sdk::{

@@ -1,5 +1,5 @@
 //! Example answers of Gitea, where they are at hand: each is read as the reply
-//! to the call that would get it, or becomes a fault in the server's words.
+//! to the call that would get it, or becomes a fault with the server's message.
 
 use honey_plugin_gitea::Gitea;
 use honey_registry::{challenge::Challenge, manifest};

@@ -164,7 +164,7 @@ fn refusals_keep_the_servers_words() {
         let fault = read::<Gitea>(&host, "registry-token", None, Some(desired())).expect_err("refused");
         assert_eq!(fault.class, class);
         if !message.is_empty() {
-            assert_eq!(fault.vendor.expect("the server's words").message, message);
+            assert_eq!(fault.vendor.expect("the server's message").message, message);
         }
     }
     let host = MockHost::new("", "o", "a");

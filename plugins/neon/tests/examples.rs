@@ -1,5 +1,5 @@
 //! The vendor's recorded answers, where they are at hand: each is read as the
-//! reply to the call that would get it, or becomes a fault in the vendor's words.
+//! reply to the call that would get it, or becomes a fault with the vendor's message.
 
 use honey_plugin_neon::{Neon, wire};
 use honey_sdk::{
@@ -77,7 +77,7 @@ fn recorded_refusals_keep_the_vendors_words() {
         }
         let fault = result.expect_err(&name);
         let message = example["body"]["message"].as_str().unwrap_or_default();
-        assert_eq!(fault.vendor.expect("the vendor's words").message, message, "{name}");
+        assert_eq!(fault.vendor.expect("the vendor's message").message, message, "{name}");
         if status == 423 || message.contains("not ready") {
             assert_eq!(fault.class, "locked", "{name}");
         }

@@ -1,5 +1,5 @@
 //! Typed HTTP by way of the host. Secrets go in by name, redirects are not
-//! followed, every refusal becomes a fault with the vendor's own words.
+//! followed, every refusal becomes a fault with the vendor's message.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Serialize, de::DeserializeOwned};
@@ -19,7 +19,7 @@ pub use crate::bindings::honey::plugin::secrets::Piece;
 pub struct Refusal {
     /// The vendor's own code.
     pub code: String,
-    /// The vendor's own words.
+    /// The vendor's message.
     pub message: String,
     /// For a support request.
     pub request_id: Option<String>,

@@ -43,7 +43,7 @@ pub fn ownership(ctx: Context, found: &str) -> Ownership {
 /// Foreign where `taken`, as it is where two of a name cannot be told apart.
 ///
 /// # Errors
-/// The fault that `taken` is told with.
+/// The fault that `taken` is reported with.
 pub fn pick<T>(
     ctx: Context,
     name: &str,

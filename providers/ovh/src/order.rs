@@ -30,7 +30,7 @@ pub(crate) struct Order {
     /// `default` when not given.
     #[serde(skip_serializing_if = "Option::is_none")]
     pricing_mode: Option<String>,
-    /// Give up the right to withdraw, so that delivery begins at once.
+    /// Waive the right to withdraw, so that delivery begins at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     waive_withdrawal: Option<bool>,
 }
@@ -43,7 +43,7 @@ pub(crate) struct Progress {
     /// When checkout was about to be asked for, in the vendor's seconds.
     pub(crate) since: Option<i64>,
     pub(crate) order: Option<u64>,
-    /// Orders that the account had before, where the new one is told from them.
+    /// Orders that the account had before, where the new one is distinguished from them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) known: Vec<u64>,
     /// Looks that found it unpaid since payment was last asked for; at first by the checkout.
@@ -330,7 +330,7 @@ fn payment_method(api: &Api, order: u64) -> Result<u64, Fault> {
     })
 }
 
-/// The name of what was delivered. Until it has one, a stand-in like `*001` is told.
+/// The name of what was delivered. Until it has one, a stand-in like `*001` is reported.
 fn delivered_service(api: &Api, order: u64, plan: &str) -> Result<Option<String>, Fault> {
     let details: Vec<u64> = api.get(&format!("/me/order/{order}/details"))?.json()?;
     for detail in details {

@@ -86,7 +86,7 @@ impl Api {
                 Ok(None) => continue,
                 // The account still lists it, and the vendor does not tell what it is called.
                 Err(fault) if has_expired(&fault) => {
-                    log::warn(&format!("{name} has expired, and is not looked at"));
+                    log::warn(&format!("{name} has expired, and is skipped"));
                     continue;
                 }
                 Err(fault) => return Err(fault),

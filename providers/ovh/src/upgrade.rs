@@ -137,7 +137,7 @@ fn detail_of(api: &Api, order: u64, service: &str) -> Result<Option<u64>, Fault>
     Ok(None)
 }
 
-/// An order for this very upgrade that is not delivered yet: of a run that was given up, of another machine, or made by
+/// An order for this very upgrade that is not delivered yet: of a run that was abandoned, of another machine, or made by
 /// hand. Another change of the service that is under way is a conflict: two would both be paid.
 fn under_way(api: &Api, id: &str, order: &Order, orders: &[u64]) -> Result<Option<u64>, Fault> {
     for number in orders.iter().copied() {

@@ -1,4 +1,4 @@
-//! A plugin that keeps every law, or breaks the one that its settings name:
+//! A plugin that passes every check, or breaks the one that its settings name:
 //! `{"break": "check-is-pure"}`. Each is the mistake that an author would make.
 #![allow(
     clippy::result_large_err,
@@ -18,7 +18,7 @@ pub struct Broken {
 }
 
 impl Broken {
-    /// Whether this is the law to break.
+    /// Whether this is the check to break.
     fn breaks(&self, broken_check: &str) -> bool {
         self.broken_check == broken_check
     }

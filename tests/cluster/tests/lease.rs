@@ -29,7 +29,7 @@ const KUBECTL: &str = "timeout 60 k3s kubectl --namespace shop";
 /// What the containers of the worker wrote, as the kubelet keeps it.
 const LOGS: &str = "/var/log/pods/shop_worker-*/worker/*.log";
 /// What the lease writes there where the name has changed.
-const GIVEN_UP: &str = "a failover gave this cluster up";
+const GIVEN_UP: &str = "a failover abandoned this cluster";
 
 #[test]
 fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {

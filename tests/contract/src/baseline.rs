@@ -196,7 +196,7 @@ fn note(
 }
 
 /// By the vendor's specification; without one, segments that are no fixed words
-/// of the API: what an earlier answer or a desired value told.
+/// of the API: what an earlier answer or a desired value returned.
 fn template(harness: &Harness, exchange: &Exchange, known_values: &BTreeSet<String>) -> Template {
     let path = &exchange.request.path;
     if let Some(known) = harness.lab.template(harness.subject.vendor, path) {

@@ -23,7 +23,7 @@ pub struct Reason {
     pub step: &'static str,
     /// The field that forces it.
     pub field: String,
-    /// In the plugin's words.
+    /// The plugin's message.
     pub why: String,
 }
 

@@ -1,4 +1,4 @@
-//! What is told at the end: one entry a plugin.
+//! What is reported at the end: one entry a plugin.
 
 use serde::Serialize;
 

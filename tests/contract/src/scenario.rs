@@ -73,7 +73,7 @@ pub struct ScenarioStep {
 /// Something a vendor does now and then.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Behaviour {
-    /// A server does not heed the wish to shut down.
+    /// A server does not heed the request to shut down.
     Stubborn,
     /// Passwords of roles are not stored.
     PasswordsNotStored,

@@ -1,4 +1,4 @@
-//! Ports for servers that are told theirs.
+//! Ports for servers that are given theirs.
 
 use std::{
     net::{Ipv4Addr, SocketAddrV4},

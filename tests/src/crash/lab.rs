@@ -105,7 +105,7 @@ impl CrashLab {
         }
     }
 
-    /// Vendors' objects that exist. Names may hold addresses: those are told
+    /// Vendors' objects that exist. Names may hold addresses: those are reported
     /// without the part of them that each lab has for itself.
     pub(super) fn living(&self) -> Living {
         let subnet = self.lab.world().subnet();

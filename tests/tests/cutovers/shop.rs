@@ -48,7 +48,7 @@ impl Shop {
         Self(scene)
     }
 
-    /// Plays one run to its end, and judges it. Gives the lab back, unless the source was given up for dead.
+    /// Plays one run to its end, and judges it. Gives the lab back, unless the source was declared dead.
     pub(crate) fn play(self, seed: u64, story: &Story) -> Option<Self> {
         let scene = &self.0;
         let from = self.settled_at().expect("nothing is unfinished");

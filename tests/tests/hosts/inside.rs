@@ -1,4 +1,4 @@
-//! What can go wrong on a host while honey works on it: told by code, and done
+//! What can go wrong on a host while honey works on it: reported by code, and done
 //! with by a resume once the cause is gone.
 
 use honey_boxes::Options;

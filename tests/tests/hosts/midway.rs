@@ -11,7 +11,7 @@ struct Cause {
     end: &'static str,
 }
 
-/// Told at once.
+/// Reported at once.
 const AT_ONCE: [Cause; 4] = [
     Cause { code: "HNY0501", begin: "systemctl stop ssh", end: "systemctl start ssh" },
     Cause {
@@ -32,7 +32,7 @@ const AT_ONCE: [Cause; 4] = [
     },
 ];
 
-/// Only told when nothing came for so long.
+/// Only reported when nothing came for so long.
 const SILENT: Cause = Cause {
     code: "HNY0502",
     begin: "printf 'AuthorizedKeysCommand /usr/bin/sleep 600\\nAuthorizedKeysCommandUser root\\nAuthorizedKeysFile none\\n' \

@@ -1,5 +1,5 @@
 //! Hosts that no server is made of: somebody else's k3s, an agent, a name that
-//! another host has, a clock from another time. Each is told by its code, and
+//! another host has, a clock from another time. Each is reported by its code, and
 //! done with once the cause is gone.
 
 use honey_boxes::{Image, Options, TestBox};

@@ -69,7 +69,11 @@ fn what_was_there_before_the_snapshot_is_there_after_quorum_was_lost() {
     let unknown = scene.honey(&[&["etcd", "restore", "nothing"][..], &without, &confirm].concat()).ends(2);
     assert!(unknown.stderr.contains("HNY0915") && unknown.stderr.contains(&snapshot), "{}", unknown.seen());
     let plan = scene.honey(&[&["etcd", "restore", &snapshot, "--plan-only"][..], &without].concat()).done();
-    assert!(plan.stdout.contains("is lost") && plan.stdout.contains("node-2 is given up"), "{}", plan.seen());
+    assert!(
+        plan.stdout.contains("is lost") && plan.stdout.contains("node-2 is abandoned"),
+        "{}",
+        plan.seen()
+    );
     let unconfirmed = scene.honey(&[&["etcd", "restore", &snapshot][..], &without].concat()).ends(2);
     assert!(unconfirmed.stderr.contains("HNY0902"), "{}", unconfirmed.seen());
 
@@ -81,7 +85,7 @@ fn what_was_there_before_the_snapshot_is_there_after_quorum_was_lost() {
     assert!(has(&cluster, "before") && !has(&cluster, "after"));
     scene.until("the worker runs again", || scene.workers() == ["hetzner"]);
     scene.call_log_is_clean();
-    // The two that were given up come back as new members.
+    // The two that were abandoned come back as new members.
     let both = ["node", "replace", "node-2", "node-3", "--confirm", "node-2,node-3"];
     let replaced = scene.honey(&both);
     assert!(matches!(replaced.code, 0 | 5), "{}", replaced.seen());

@@ -151,7 +151,7 @@ fn a_machine_that_was_ordered_gets_a_larger_plan() {
     assert!(gone.stdout.contains("the machine stays, and so does what it costs"), "{}", gone.seen());
 }
 
-/// An order costs money: what a run that was given up had ordered is what the next one gets.
+/// An order costs money: what a run that was abandoned had ordered is what the next one gets.
 #[test]
 fn an_order_is_not_placed_again_after_its_run_was_given_up() {
     let scene = neutral(LARGE);
@@ -170,7 +170,7 @@ fn an_order_is_not_placed_again_after_its_run_was_given_up() {
     apply.end();
     scene.honey(&["apply", "--abandon"]).done();
     let plan = scene.honey(&run(&["plan"])).done();
-    assert!(plan.stdout.contains("a run that was given up began it"), "{}", plan.seen());
+    assert!(plan.stdout.contains("a run that was abandoned began it"), "{}", plan.seen());
     scene.honey(&run(&["apply", "--yes"])).done();
     assert_eq!(orders(), 1, "ordered once");
     scene.honey(&run(&["plan", "--detailed-exitcode"])).done();

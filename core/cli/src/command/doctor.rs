@@ -84,7 +84,7 @@ fn of_configuration(loaded: &Loaded, findings: Vec<Diagnostic>) -> Vec<Check> {
 /// Tools, vendors, machines and state.
 async fn outside(loaded: &Loaded, wired: &Wired) -> Vec<Check> {
     let of_instance = |name: &String| {
-        // One that cannot be loaded is told with the configuration.
+        // One that cannot be loaded is reported with the configuration.
         let config = loaded.for_instance(name).ok()?.config;
         Some((name.clone(), wired.session.with_config(config)))
     };

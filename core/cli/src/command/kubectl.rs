@@ -28,7 +28,7 @@ pub(crate) struct Arguments {
     /// The instance [default: the active instance; project.default before the first apply]
     #[arg(long, value_name = "NAME")]
     provider: Option<String>,
-    /// What kubectl is told
+    /// Arguments for kubectl
     #[arg(value_name = "ARGUMENT", trailing_var_arg = true, allow_hyphen_values = true, required = true)]
     words: Vec<String>,
 }
@@ -69,7 +69,7 @@ pub(super) async fn kubectl(wired: &Wired, arguments: &[impl AsRef<OsStr>]) -> R
     finish(lend(command, &session.cancel).await, "kubectl")
 }
 
-/// Ends as a program that had the terminal, which has told why; where a signal ended that, as a shell counts signals.
+/// Ends as a program that had the terminal, which has reported why; where a signal ended that, as a shell counts signals.
 pub(super) fn finish(
     status: std::io::Result<std::process::ExitStatus>,
     program: &str,

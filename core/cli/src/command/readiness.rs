@@ -65,7 +65,7 @@ fn shown(context: &Context, found: Vec<(String, Vec<Check>)>) -> Readiness {
         let mut checks = Page::new(checks).without(|code| context.output.is_acknowledged(code)).checks;
         let named = |check: &Check| Check { subject: format!("{name}: {}", check.subject), ..check.clone() };
         all.extend(checks.iter().map(named));
-        // Whether people could be told says nothing of the standby.
+        // Whether people could be notified says nothing of the standby.
         checks.retain(|check| check.subject != NOTIFICATION);
         standbys.push(Score::of(&name, &checks));
     }

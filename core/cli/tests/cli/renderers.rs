@@ -1,11 +1,11 @@
-//! What `helm`, `kustomize` and `kubectl` are told when a stack is read, and what is proposed by their answers.
+//! What `helm`, `kustomize` and `kubectl` are given when a stack is read, and what is proposed by their answers.
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
 use super::{TestProject, VALUES, seen, stdout};
 
 /// Stands for `helm template RELEASE CHART --namespace NAMESPACE`, which takes `default` for an empty one. The chart has a
-/// worker that is called after its release, and writes the namespace that it is told.
+/// worker that is called after its release, and writes the namespace that it is given.
 const HELM: &str = r#"echo "apiVersion: apps/v1
 kind: Deployment
 metadata: {name: $2-worker, namespace: ${5:-default}}

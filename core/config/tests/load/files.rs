@@ -84,7 +84,7 @@ fn ten_thousand_values_load_and_their_errors_are_bounded() {
     assert_eq!(found.lines().count(), 51);
     assert!(found.ends_with("9950 more findings are not shown"), "{found}");
     let one = bad(many(10_000, "\"${values.none}\""), |_| {});
-    assert_eq!(one.lines().count(), 1, "one mistake is told once: {one}");
+    assert_eq!(one.lines().count(), 1, "one mistake is reported once: {one}");
     assert!(one.contains("the same at `values.v1.input`") && one.ends_with("and 9996 more"), "{one}");
 }
 

@@ -178,5 +178,5 @@ fn an_instances_cluster_settings_are_checked_chosen_or_not() {
     assert!(found.contains("unknown key `k4s`"), "{found}");
     let chosen = bad(&text, |options| options.instance = Some("ovh".into()));
     assert!(chosen.contains(&format!("{line}:23 HNY0104")), "{chosen}");
-    assert_eq!(chosen.lines().count(), 2, "each is told once:\n{chosen}");
+    assert_eq!(chosen.lines().count(), 2, "each is reported once:\n{chosen}");
 }

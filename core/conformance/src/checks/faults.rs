@@ -1,4 +1,4 @@
-//! Refusals and broken connections: the right class, the vendor's own words.
+//! Refusals and broken connections: the right class, the vendor's message.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -169,7 +169,7 @@ async fn one(
 /// The vendor's status, code and words.
 fn check_message(case: &mut Case<'_>, status: u16, situation: &str, fault: &Fault) {
     let wrong = match &fault.vendor {
-        // What is absent, and what was waited for in vain, is told in the plugin's own words.
+        // What is absent, and what was waited for in vain, is reported with the plugin's own message.
         None if fault.class == Class::Timeout || (status == 404 && fault.class == Class::NotFound) => None,
         None => Some("the fault does not tell what the vendor said".to_owned()),
         Some(vendor) if vendor.status != status => Some(format!("it tells status {}", vendor.status)),
@@ -181,7 +181,7 @@ fn check_message(case: &mut Case<'_>, status: u16, situation: &str, fault: &Faul
                     Some(format!("the vendor's code `{code}` became `{}`", vendor.code))
                 }
                 _ if !vendor.message.contains(MESSAGE) => {
-                    Some(format!("the vendor's words became `{}`", vendor.message))
+                    Some(format!("the vendor's message became `{}`", vendor.message))
                 }
                 _ => None,
             }

@@ -124,7 +124,7 @@ impl Objects {
             self.insert(name.clone(), after);
         }
         if patch.pointer("/metadata/managedFields").is_some() {
-            // honey gives up fields: what it applied stays, whatever it applies next.
+            // honey releases fields: what it applied stays, whatever it applies next.
             self.applied.remove(name);
         }
         Ok(())

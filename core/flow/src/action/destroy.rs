@@ -99,7 +99,7 @@ fn in_use(state: &State, instance: &str, allow_active: bool) -> Option<Diagnosti
     Some(Diagnostic::error(codes::INSTANCE_IN_USE, format!("`{instance}` is {what}")).with_help(help))
 }
 
-/// The state with what only vendors know of, and what a run that was given up had begun to make.
+/// The state with what only vendors know of, and what a run that was abandoned had begun to make.
 async fn with_unrecorded(session: &Session, instance: &str, mut state: State) -> Result<State, FlowError> {
     state.resources.extend(unrecorded(session, instance, &state).await?);
     // The configuration may have it no more.
@@ -185,7 +185,7 @@ fn unseen_names(observed: &Observed, state: &State, gone: &[Address]) -> Option<
     );
     let seen = fault.help.as_deref().unwrap_or("the plugin's token has to see the zone");
     let help = format!(
-        "{seen}; where the zone was given up, go ahead with `--allow-destroy {}`",
+        "{seen}; where the zone was abandoned, go ahead with `--allow-destroy {}`",
         names.join(" --allow-destroy ")
     );
     Some(Diagnostic::error(codes::NOT_OBSERVABLE, text).with_help(help))
@@ -250,7 +250,7 @@ mod tests {
         assert_eq!(finding.code, "HNY0206");
         let help = finding.help.unwrap();
         assert!(help.contains("`--allow-destroy dns/shop.example/A/www`"), "{help}");
-        assert_eq!(refused(unseen(), std::slice::from_ref(&name)), None, "the zone was given up");
+        assert_eq!(refused(unseen(), std::slice::from_ref(&name)), None, "the zone was abandoned");
         assert_eq!(refused(Observation::Absent, &[]), None);
         assert_eq!(refused(Observation::Found(Box::new(found.clone())), &[]), None);
     }

@@ -30,7 +30,7 @@ pub struct DnsSwap {
     /// HNY0192 for each record at these names that nobody manages: it goes on leading where it does.
     #[serde(skip)]
     pub unmanaged: Vec<Diagnostic>,
-    /// Instances that a failover gave up without raising their start fence: it is raised, also where no name moves.
+    /// Instances that a failover abandoned without raising their start fence: it is raised, also where no name moves.
     #[serde(skip)]
     pub unfenced: Vec<String>,
 }
@@ -38,7 +38,7 @@ pub struct DnsSwap {
 /// Reads who is active and where the names lead, and plans what differs. Changes nothing.
 ///
 /// # Errors
-/// HNY0180 where there is no such instance; HNY0813 where a failover gave it up; HNY0870 where a cluster knows a newer active
+/// HNY0180 where there is no such instance; HNY0813 where a failover abandoned it; HNY0870 where a cluster knows a newer active
 /// instance; HNY0815 without addresses of `to`; HNY0816 where somebody else changed a name; HNY0822 without
 /// `[dns]`.
 pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> {

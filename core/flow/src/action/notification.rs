@@ -44,9 +44,9 @@ pub fn webhook(session: &Session) -> Result<SecretName, FlowError> {
     })
 }
 
-/// The checks of a standby as [`readiness::of`] makes them, and one more: whether people could be told. A message is sent
+/// The checks of a standby as [`readiness::of`] makes them, and one more: whether people could be notified. A message is sent
 /// the first time, when it has changed since the last one whether the standby is ready, and once a day while it is not. One
-/// that cannot be checked is not ready. While somebody is at work on a cutover, nobody is told. Two machines that check at
+/// that cannot be checked is not ready. While somebody is at work on a cutover, nobody is notified. Two machines that check at
 /// the same moment may both send it.
 ///
 /// # Errors

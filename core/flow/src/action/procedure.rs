@@ -98,7 +98,7 @@ pub(super) async fn set_aside(
 ) -> Result<(), FlowError> {
     let store = session.ports.store.as_ref();
     let Some(run) = store.unsealed().await? else { return Ok(()) };
-    // What is wrong with a journal is told by who opens it next.
+    // What is wrong with a journal is reported by whoever opens it next.
     let Ok((journal, records)) = store.open_journal(&run).await else { return Ok(()) };
     let found = Procedure::resume(surroundings(session, lock), journal, &run, records);
     if found.is_some_and(|(_, request)| is_meant(request)) {

@@ -13,7 +13,7 @@ use crate::{FlowError, Session, revision};
 const NAMED: usize = 3;
 
 /// Plans a rollback of an instance's stack; without a number to the revision before the one that it runs. After an apply that
-/// was given up half-way that is what ran before it. One that an earlier rollback brought back counts as itself, so the next
+/// was abandoned half-way that is what ran before it. One that an earlier rollback brought back counts as itself, so the next
 /// rollback goes further back. Machines, names and databases
 /// stay as they are, no Job runs again. Secrets of the manifests come back where their values are still kept. Changes
 /// nothing.

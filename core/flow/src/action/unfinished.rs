@@ -29,7 +29,7 @@ pub struct Ending {
     pub command: String,
     /// Its journal cannot be believed: nobody can go on with it, and the command sets it aside.
     pub damaged: bool,
-    /// What it has not done yet can be given up, and planned anew.
+    /// What it has not done yet can be abandoned, and planned anew.
     #[serde(skip)]
     pub can_be_abandoned: bool,
 }
@@ -55,7 +55,7 @@ impl Ending {
                     RunKind::Cutover => "where something has to be deployed before that",
                     _ => "where its plan itself is wrong",
                 };
-                format!("go on with it: `{}`; {when}: `honey apply --abandon` gives it up", self.command)
+                format!("go on with it: `{}`; {when}: `honey apply --abandon` abandons it", self.command)
             }
             false => format!("go on with it: `{}`", self.command),
         }

@@ -66,7 +66,7 @@ async fn count(session: &Session, state: &State, instance: &str) -> Answer {
         Err(FlowError::Diagnostics(found)) if found.iter().any(|one| one.code == NO_MACHINES) => {
             Answer::NotBuilt
         }
-        // Nothing is recorded of it, and its part of the configuration is wrong: that is told by who plans it.
+        // Nothing is recorded of it, and its part of the configuration is wrong: that is reported by whoever plans it.
         Err(FlowError::Diagnostics(_)) if !known => {
             Answer::CannotAsk { why: "its configuration is not right yet".to_owned() }
         }

@@ -171,7 +171,7 @@ pub async fn objection(session: &Session, state: &State, instance: &str) -> Opti
 ///
 /// # Errors
 /// HNY0870 where somebody told the cluster of a newer one meanwhile; where it does not answer or refuses the record. A guard
-/// that cannot be closed is told of.
+/// that cannot be closed is reported.
 pub(crate) async fn settle(session: &Session, instance: &str, record: &EpochRecord) -> Result<(), Fault> {
     let (context, cluster) = (census::context(session, instance), session.cluster(instance).await?);
     honey_cluster_ops::epoch::write(&context, cluster.as_ref(), record).await?;

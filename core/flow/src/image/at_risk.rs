@@ -44,7 +44,7 @@ pub(crate) async fn check(session: &Session, state: &State) -> Vec<Diagnostic> {
     if moved.is_empty() {
         return Vec::new();
     }
-    // Where they cannot be read, what instances run is told all the same.
+    // Where they cannot be read, what instances run is reported all the same.
     let revisions = session.revisions(state).await.unwrap_or_default();
     let instances = session.instances(state);
     moved

@@ -31,7 +31,7 @@ const LIMIT: Duration = Duration::from_mins(10);
 const NO_PROGRAM: &str = "/honey-pulls-and-starts-nothing";
 
 /// Has the nodes of a standby pull the images of its singletons, all at once, ten minutes at most. Nodes where none of their
-/// pods may come, and those that have the images, are left alone. Where the cluster takes no pod for it, that is told.
+/// pods may come, and those that have the images, are left alone. Where the cluster takes no pod for it, that is reported.
 /// Idempotent.
 ///
 /// # Errors

@@ -1,4 +1,4 @@
-//! Objects that a run which was given up has put into a cluster, or may have: it did not see them come up, so that no record has
+//! Objects that a run which was abandoned has put into a cluster, or may have: it did not see them come up, so that no record has
 //! them as they are there. Pure.
 
 use honey_engine::{Ledger, Stage};
@@ -13,7 +13,7 @@ use honey_model::{
 use honey_plan::{Action, Operation};
 use serde_json::json;
 
-/// Remembers those of a run that is given up. What others had made is theirs, and what a Job does is not taken back.
+/// Remembers those of a run that is abandoned. What others had made is theirs, and what a Job does is not taken back.
 pub(crate) fn remember(state: &mut State, ledger: &Ledger) {
     let operations = ledger.plan().into_iter().flat_map(|plan| &plan.operations);
     let is_begun = |operation: &&Operation| {

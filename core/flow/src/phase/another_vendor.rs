@@ -111,7 +111,7 @@ fn left_at<'a>(wanted: &Resource, observed: &Observed, state: &'a State) -> Opti
     let is_left = match observed.resources.get(&wanted.address)? {
         Observation::Found(found) => !is_same(found, record),
         Observation::Absent => true,
-        // Told by itself, and nobody knows yet.
+        // Reported by itself, and nobody knows yet.
         Observation::Deferred(_) | Observation::Failed(_) => false,
     };
     is_left.then_some(record.driver.as_str())
@@ -144,7 +144,7 @@ mod tests {
         }
     }
 
-    /// The machine at `192.0.2.1` was made by `old`; what is told where `plugin` finds one at this address, or none.
+    /// The machine at `192.0.2.1` was made by `old`; what is reported where `plugin` finds one at this address, or none.
     fn refusal(plugin: &str, at: Option<&str>) -> Option<String> {
         let address = Address::of(&["a", "machine", "node-1"]);
         let machine =

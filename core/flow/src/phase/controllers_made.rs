@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::Session;
 
-/// How long a cluster may take to say what it has. One that does not answer is told by whoever has to look at it.
+/// How long a cluster may take to say what it has. One that does not answer is reported by whoever has to look at it.
 const LIMIT: Duration = Duration::from_secs(15);
 
 /// A warning that names them, for whoever destroys the cluster.

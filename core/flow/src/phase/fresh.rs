@@ -41,7 +41,7 @@ pub async fn reinstall(
     }
     able.reinstall(&context, &server.machine_id, &options).await?;
     session.own.connections.forget(&server.target).await?;
-    // Whoever comes next looks at it over ssh. What keeps it from answering is told there.
+    // Whoever comes next looks at it over ssh. What keeps it from answering is reported there.
     match once_booted(&session.own.connections, &context, &server.target).await {
         Err(fault) if fault.class == FaultClass::Canceled => Err(fault.into()),
         _ => Ok(true),

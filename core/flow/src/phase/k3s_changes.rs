@@ -253,7 +253,7 @@ mod tests {
         }
     }
 
-    /// What is told where `wanted` is configured for servers with these releases, which work or do not.
+    /// What is reported where `wanted` is configured for servers with these releases, which work or do not.
     fn refusal(servers: &[(&str, bool)], wanted: &str) -> String {
         changed(servers, &json!({ "version": wanted }), &Value::Null, false)
     }

@@ -39,7 +39,7 @@ pub async fn operator_key(session: &Session) -> Result<Option<String>, FlowError
 /// Everything that is wanted where an instance is the active one, but for the stack: what its plugins
 /// and hosts can be asked about before anything exists.
 pub(crate) async fn without_answers(session: &Session, instance: &str) -> Result<Desired, FlowError> {
-    // That the key is not there is told by who checks the configuration.
+    // That the key is not there is reported by whoever checks the configuration.
     let key = operator_key(session).await.ok().flatten();
     let active = Active::Instance { name: instance.to_owned(), epoch: 1 };
     let answers = Answers { ssh_public_key: key.as_deref(), ..Answers::default() };

@@ -52,7 +52,7 @@ pub(crate) async fn wanted(
     let mut images = BTreeSet::new();
     // Without a stack nothing is asked for beforehand but what a firewall needs.
     while session.config.stack.is_some() {
-        // What is wrong with the stack is told by the rendering that everybody gets.
+        // What is wrong with the stack is reported by the rendering that everybody gets.
         let Ok(wanted) = request.with_stand_ins(&images, 1).await else { break };
         let part = part(&wanted);
         let needed = images_of(&wanted.desired, &part);

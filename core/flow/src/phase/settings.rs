@@ -39,7 +39,7 @@ pub(crate) async fn check(
 fn shared(session: &Session) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (name, resource) in &session.config.shared {
-        // A plugin that is not loaded, or has no such kind, is told by others.
+        // A plugin that is not loaded, or has no such kind, is reported by others.
         if let Some(schema) = session.schema(&resource.plugin, &resource.kind) {
             found.extend(wrong_in(
                 &resource.settings,

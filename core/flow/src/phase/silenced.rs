@@ -38,10 +38,11 @@ pub(crate) fn refuse_start(state: &State, instance: &str, observed: &Observed) -
     })
 }
 
-/// Refuses to lead visitors to what a failover gave up.
+/// Refuses to lead visitors to what a failover abandoned.
 pub(crate) fn refuse_names(state: &State, instance: &str) -> Option<Diagnostic> {
     is_silenced(state, instance).then(|| {
-        let text = format!("a failover gave `{instance}` up, and it has to stay off: it would serve nobody");
+        let text =
+            format!("a failover abandoned `{instance}`, and it has to stay off: it would serve nobody");
         Diagnostic::error(codes::TARGET_NOT_BUILT, text).with_help(way_out(instance))
     })
 }

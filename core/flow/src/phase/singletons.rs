@@ -20,7 +20,7 @@ use crate::{Session, epoch::starts_one};
 /// Kinds of which honey makes singletons.
 const KINDS: &[(&str, &str)] =
     &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("batch/v1", "CronJob")];
-/// A cluster that does not answer is told by whoever has to look at it.
+/// A cluster that does not answer is reported by whoever has to look at it.
 const LIMIT: Duration = Duration::from_secs(15);
 
 /// What runs in a cluster, by the address that honey gives it.

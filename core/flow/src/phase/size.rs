@@ -81,7 +81,7 @@ async fn answered(question: Option<Question<'_>>, state: &State) -> Result<Optio
     Ok(Some(choice))
 }
 
-/// The operator did not write the size that honey chose: what a plugin finds wrong with such a machine is told
+/// The operator did not write the size that honey chose: what a plugin finds wrong with such a machine is reported
 /// with it, and with the place of what is missing.
 pub(crate) fn explain(name: &str, choice: Option<&Choice>, found: &mut [Diagnostic]) {
     let Some(Choice { chosen, kept: false, .. }) = choice else { return };

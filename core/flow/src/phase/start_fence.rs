@@ -69,7 +69,7 @@ pub(crate) fn by_default(config: &Config, state: &State, instance: &str) -> Opti
 }
 
 /// Raises the fence of an instance, and records that. Idempotent; nothing is asked where it
-/// has none. A record set that somebody changed is left alone and told of: it must not keep a failover from its work.
+/// has none. A record set that somebody changed is left alone and reported: it must not keep a failover from its work.
 ///
 /// # Errors
 /// A fault of the DNS plugin or the store.
@@ -142,7 +142,7 @@ pub(crate) fn is_up(state: &State, instance: &str) -> bool {
     ups(state, instance).contains(&true)
 }
 
-/// The same where nobody waits for it, and for a vendor that is silent a minute at most: what keeps it from that is told.
+/// The same where nobody waits for it, and for a vendor that is silent a minute at most: what keeps it from that is reported.
 pub(crate) async fn raise_alone(session: &Session, instance: &str) {
     let late = || {
         let text = format!("no answer within {} seconds", ANSWER_LIMIT.as_secs());
@@ -159,7 +159,7 @@ pub(crate) async fn raise_alone(session: &Session, instance: &str) {
     }
 }
 
-/// The same for every instance that a failover gave up while the vendor of the names did not answer, or with an earlier honey,
+/// The same for every instance that a failover abandoned while the vendor of the names did not answer, or with an earlier honey,
 /// which knows one of the record sets alone. Asks nobody where there is none.
 ///
 /// # Errors
@@ -171,7 +171,7 @@ pub(crate) async fn raise_missing(session: &Session) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The instances that were given up and whose fence is not wholly up, by what is recorded.
+/// The instances that were abandoned and whose fence is not wholly up, by what is recorded.
 pub(crate) fn unfenced(state: &State) -> Vec<String> {
     let is_open = |name: &&String| is_silenced(state, name) && ups(state, name).contains(&false);
     state.silenced.keys().filter(is_open).cloned().collect()
@@ -217,7 +217,7 @@ async fn note(session: &Session, instance: &str, made: &[RecordSwap]) -> Result<
     if is_new { session.ports.store.save(&mut state).await } else { Ok(()) }
 }
 
-/// The same where something more important has to go on: why it could not be done is told.
+/// The same where something more important has to go on: why it could not be done is reported.
 pub(crate) async fn try_to_lower(session: &Session, instance: &str) {
     if let Err(fault) = lower(session, instance).await {
         let message = format!(

@@ -107,14 +107,14 @@ pub(crate) async fn before_current(session: &Session, instance: &str) -> Result<
     })
 }
 
-/// The revision that ran before an apply that was given up, where no record has anything of what that left in the cluster: it
+/// The revision that ran before an apply that was abandoned, where no record has anything of what that left in the cluster: it
 /// looks as if that revision ran still. None where nothing may have been left.
 ///
 /// # Errors
 /// Where the state's home cannot be read.
 pub(crate) async fn before_abandoned(session: &Session, instance: &str) -> Result<Option<u64>, Fault> {
     let state = session.state().await?;
-    // A rollback that was given up is brought to its end.
+    // A rollback that was abandoned is brought to its end.
     if state.rolled_back.contains_key(instance) || !abandoned::is_any(&state, instance) {
         return Ok(None);
     }
@@ -208,7 +208,7 @@ pub(crate) fn put_word(text: &str, theirs: &str, ours: &str) -> String {
 /// what production runs. None where it was not, or where `instance` is the active one itself.
 ///
 /// # Errors
-/// HNY0663 where the active instance runs no revision as a whole: a rollback of it was given up half-way.
+/// HNY0663 where the active instance runs no revision as a whole: a rollback of it was abandoned half-way.
 pub async fn to_follow(session: &Session, instance: &str) -> Result<Option<RevisionName>, FlowError> {
     let state = session.state().await?;
     let Active::Instance { name, .. } = &state.active else { return Ok(None) };
@@ -218,12 +218,12 @@ pub async fn to_follow(session: &Session, instance: &str) -> Result<Option<Revis
     if let Some(number) = newest_run(session, &state, name).await? {
         return Ok(Some(RevisionName { instance: name.clone(), number }));
     }
-    let text = format!("a rollback of `{name}` was given up half-way: no revision is what it runs");
+    let text = format!("a rollback of `{name}` was abandoned half-way: no revision is what it runs");
     let help = format!("`honey rollback --provider {name}` brings it to its end; the standby follows then");
     Err(FlowError::refused(Diagnostic::error(codes::STACK_ROLLED_BACK, text).with_help(help)))
 }
 
-/// The newest revision of an instance, where that is what it runs as a whole; none where a run was given up half-way.
+/// The newest revision of an instance, where that is what it runs as a whole; none where a run was abandoned half-way.
 ///
 /// # Errors
 /// HNY0920 where it cannot be read.

@@ -3,7 +3,7 @@
 use honey_model::{RecordedStack, Revision};
 
 /// The revision before the one that runs `now`. One that a rollback made counts as the one that it brought back, so that
-/// each rollback goes further back, and never to what an earlier one went away from. Where a run was given up half-way,
+/// each rollback goes further back, and never to what an earlier one went away from. Where a run was abandoned half-way,
 /// it is what that run was about: `rolled_back`, or the newest. None where there is nothing earlier.
 ///
 /// `kept` has the newest first.

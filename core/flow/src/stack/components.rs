@@ -198,7 +198,7 @@ mod tests {
         assert_eq!(both.phases, ["components: definitions", "secrets", "components: workloads", "apps"]);
     }
 
-    /// What it is told (its images, who is active) and its order are those of the whole stack.
+    /// What it is given (its images, who is active) and its order are those of the whole stack.
     #[test]
     fn a_component_with_an_order_of_its_own_is_refused_with_what_to_do() {
         let folder = tempfile::tempdir().unwrap();

@@ -26,7 +26,7 @@ fn names(place: &ImageField) -> Vec<String> {
     names.into_iter().filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
-/// The images that a catalogue's templates do not take themselves: all where it has none. `given` is what they were told, and
+/// The images that a catalogue's templates do not take themselves: all where it has none. `given` is what they were given, and
 /// `objects` what came of it. What they ask for in a part that is left out is theirs, too.
 pub(super) fn not_taken(
     images: &BTreeMap<String, String>,

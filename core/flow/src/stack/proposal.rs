@@ -98,7 +98,7 @@ pub fn propose(source: &str, base: &Path, told: &Told) -> Result<Proposal, Vec<D
     };
     let objects = render(namespace)?;
     let main = namespace_of(&objects, namespace);
-    // A plan is told the one that is proposed, and whatever names none follows it.
+    // A plan is given the one that is proposed, and whatever names none follows it.
     let objects = if main == namespace { objects } else { render(&main)? };
     Ok(Proposal { release: catalogue.is_chart().then(|| release.to_owned()), ..read(&objects, &main) })
 }

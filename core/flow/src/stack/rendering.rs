@@ -13,7 +13,7 @@ use super::made_of::made_of_references;
 /// What a source brings, or everything that is wrong with it.
 type Brought = Result<Vec<RenderedObject>, Vec<Diagnostic>>;
 
-/// A source with what it is told.
+/// A source with what it is given.
 pub(super) struct Rendering {
     pub(super) catalogue: Catalogue,
     pub(super) parameters: BTreeMap<String, Value>,
@@ -41,7 +41,7 @@ impl Rendering {
         };
         let catalogue = self.catalogue.clone().serving(kinds);
         let objects = catalogue.render(&self.parameters)?;
-        // Whoever writes templates for honey knows what they are told.
+        // Whoever writes templates for honey knows what they are given.
         if self.references.is_empty() || !catalogue.is_plain() {
             return Ok(objects);
         }
@@ -59,12 +59,12 @@ pub(super) fn render(sources: &[&Rendering]) -> Result<Vec<Vec<RenderedObject>>,
     each(sources.len(), |source, kinds| sources[source].render(kinds))
 }
 
-/// `render` is told a source by its number, and what the others define; nothing where it is only looked at.
+/// `render` is given a source by its number, and what the others define; nothing where it is only looked at.
 fn each(
     sources: usize,
     render: impl Fn(usize, Option<&[String]>) -> Brought,
 ) -> Result<Vec<Vec<RenderedObject>>, Vec<Diagnostic>> {
-    // What is wrong with one is told below: it may miss what another one defines.
+    // What is wrong with one is reported below: it may miss what another one defines.
     let kinds = |source| -> Vec<String> {
         let objects = render(source, None).unwrap_or_default();
         objects.iter().flat_map(|entry| defined(&entry.object)).collect()

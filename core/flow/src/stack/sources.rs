@@ -134,7 +134,7 @@ mod tests {
         StackObject { phase: String::new(), wait: false, gate: false, singleton: false, object }
     }
 
-    /// What a Deployment is told that reads a key of this source.
+    /// What a Deployment is given that reads a key of this source.
     fn missing(source: &str, kind: &str, key: &Value) -> Vec<String> {
         let stack: Stack = serde_json::from_value(json!({ "source": "k8s", "namespace": "shop",
             "secrets": { "app": { "data": { "TOKEN": "x" } } } }))

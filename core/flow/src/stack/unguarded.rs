@@ -4,7 +4,7 @@ use honey_config::Config;
 use honey_model::{Diagnostic, codes, text::visible};
 use honey_rules::guard;
 
-/// What whoever has singletons is told; none where the release has the guard.
+/// What whoever has singletons is given; none where the release has the guard.
 pub(crate) fn warning(config: &Config) -> Option<Diagnostic> {
     let release = &config.cluster.k3s.version;
     if guard::is_known_to(release) {

@@ -87,7 +87,7 @@ async fn the_history_has_a_cutover_that_was_given_up() {
     let shop = Shop::new(1);
     stopped_before_a_start_on(&shop, "south").await;
     let run = apply::abandon(&process(&shop.world, &shop.config)).await.unwrap();
-    let how = "it came to the step thaw; given up with `honey apply --abandon`";
+    let how = "it came to the step thaw; abandoned with `honey apply --abandon`";
     assert_eq!(history(&shop).await, [format!("cutover north → south abandoned: {how}; run {run}")]);
 }
 

@@ -229,7 +229,7 @@ async fn production_that_only_keeps_silent_is_not_forgotten() {
     assert_eq!(refusal(&stack, false, forgotten).await, "HNY0882");
 }
 
-/// Another run gave `north` up for dead and raised it; the state is from before, and the apply is about that part alone.
+/// Another run declared `north` dead and raised it; the state is from before, and the apply is about that part alone.
 #[tokio::test(start_paused = true)]
 async fn a_start_fence_that_a_newer_run_raised_stays_up() {
     let stack = SecretStack::new(generated()).await;

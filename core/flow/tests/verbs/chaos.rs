@@ -1,5 +1,5 @@
 //! Everything at once, by seeds: calls that fail, processes that end or freeze, messages that arrive late or twice,
-//! somebody who scales by hand, a second operator who takes the lock, a cluster that nobody reaches and that is given up
+//! somebody who scales by hand, a second operator who takes the lock, a cluster that nobody reaches and that is abandoned
 //! for dead, clocks that are hours apart; and between the commands a state that comes back from a backup, or somebody with
 //! a fresh clone. Whatever happens, two workers never run, and a few commands later one does, where the names lead.
 //!

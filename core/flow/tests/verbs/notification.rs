@@ -1,4 +1,4 @@
-//! Who is told that a standby is not ready.
+//! Who is notified that a standby is not ready.
 
 use honey_config::schema::Notify;
 use honey_fakes::{ANY, Shop, for_good, passing};

@@ -3,7 +3,7 @@
 use honey_lowering::spec;
 use honey_model::{Diagnostic, codes};
 
-/// Told once for a cluster: by its first server.
+/// Reported once for a cluster: by its first server.
 pub(super) fn of(desired: &spec::K3s) -> Vec<Diagnostic> {
     if !desired.is_first() || desired.servers.len() < 2 {
         return Vec::new();

@@ -258,7 +258,7 @@ pub async fn join(
     (machine, through): (&Machine, &HostTarget),
 ) -> Result<(), Fault> {
     let mut desired: spec::K3s = typed(Some(wanted))?;
-    // One that was given up may be unknown; its names come with the next plan.
+    // One that was abandoned may be unknown; its names come with the next plan.
     desired.servers.retain(|server| server.known().is_some());
     let host = desired.machine.target(&desired.ssh).ok_or_else(no_address)?;
     learn(&mut desired, &connections.facts(context, &host).await?);

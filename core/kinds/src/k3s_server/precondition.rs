@@ -264,7 +264,7 @@ pub(super) async fn refuse_equal_names(
 ) -> Result<(), Fault> {
     for peer in peers(desired) {
         let facts = if refresh {
-            // One that does not answer is told by its own operation.
+            // One that does not answer is reported by its own operation.
             connections.facts(context, &peer.target).await.ok()
         } else {
             connections.known_facts(&peer.target).await

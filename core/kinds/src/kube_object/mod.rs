@@ -199,7 +199,7 @@ impl Kind for KubeObject {
             }
         }
         if effective.autoscaled {
-            // A number that the manifest has no more is a change, though it stays: honey gives it up.
+            // A number that the manifest has no more is a change, though it stays: honey releases it.
             let declared = desired.object["spec"].get("replicas");
             replicas::declare(
                 &mut attributes["object"],

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::facts;
 
 /// How the API refuses what it may take once the rest of the apply is done: a webhook that comes with it or looks at what it
-/// deletes, a port or an address that another Service gives up. It has no code for that; these are words of the Kubernetes
+/// deletes, a port or an address that another Service releases. It has no code for that; these are words of the Kubernetes
 /// sources (apiserver/pkg/admission/plugin/webhook, pkg/registry/core/service).
 const FOR_NOW: [&str; 2] = ["admission webhook", "already allocated"];
 

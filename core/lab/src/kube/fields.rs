@@ -38,7 +38,7 @@ pub(super) struct Difference {
     pub(super) removed: FieldSet,
 }
 
-/// How an item of a list is told from the others; `None` in a list that has one owner.
+/// How an item of a list is distinguished from the others; `None` in a list that has one owner.
 pub(super) fn item_segment(item: &Value, merge: &ListType) -> Option<PathSegment> {
     match merge {
         ListType::Atomic => None,

@@ -41,7 +41,7 @@ pub struct SingletonRun {
     pub to: Option<SystemTime>,
 }
 
-/// Told about a start (`to` is `None`) and a stop.
+/// Notified about a start (`to` is `None`) and a stop.
 pub(super) type Listener = Box<dyn Fn(&SingletonRun) + Send + Sync>;
 
 /// All runs of one cluster.

@@ -12,7 +12,7 @@ pub(crate) enum Attempt {
     NotSent,
     /// It may have reached the vendor, no whole answer came back.
     Interrupted,
-    /// A status came back, with the time after which to come again, where told.
+    /// A status came back, with the time after which to come again, where reported.
     Status(u16, Option<Duration>),
 }
 

@@ -121,7 +121,7 @@ pub(super) async fn ready_to_drain(nodes: &Nodes, node: &Node, options: Options)
     }
     let text = format!("{} cannot be drained without loss: {}", node.server.name, refused.join("; "));
     let help =
-        "`--delete-emptydir-data` gives scratch data up, `--delete-unmanaged` pods that nothing makes again";
+        "`--delete-emptydir-data` discards scratch data, `--delete-unmanaged` pods that nothing makes again";
     Err(FlowError::refused(Diagnostic::error(codes::DRAIN_LOSES_SOMETHING, text).with_help(help)))
 }
 

@@ -137,7 +137,7 @@ async fn keep_volumes(nodes: &Nodes, node: &Node, options: Options) -> Result<()
     }
     let name = &node.server.name;
     let text = format!("the files of these volumes lie on the disk of {name} alone: {}", listed(&claims, 5));
-    let help = "save what you need of them first; `--delete-volumes` gives them up";
+    let help = "save what you need of them first; `--delete-volumes` discards them";
     Err(FlowError::refused(Diagnostic::error(codes::DRAIN_LOSES_SOMETHING, text).with_help(help)))
 }
 

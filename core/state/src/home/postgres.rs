@@ -70,7 +70,7 @@ impl fmt::Display for Rows {
 
 pub(super) fn open(database: &Database) -> std::result::Result<(Arc<dyn ObjectStore>, String), Fault> {
     let invalid = |why: &str| {
-        // The parser's own words may quote the address, which holds a password.
+        // The parser's message may quote the address, which holds a password.
         Fault::new(
             FaultClass::Invalid,
             codes::STATE_HOME_UNUSABLE,

@@ -31,7 +31,7 @@ pub struct Instance {
     pub machines: Vec<MachineCost>,
     /// Of all machines each month; none where one has no price.
     pub total: Option<Price>,
-    /// Why nothing can be told.
+    /// Why nothing can be determined.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<Diagnostic>,
 }

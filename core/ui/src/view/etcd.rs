@@ -62,7 +62,7 @@ pub struct Restore {
     pub server: String,
     /// Servers that join again.
     pub rejoin: Vec<String>,
-    /// Servers that are given up.
+    /// Servers that are abandoned.
     pub without: Vec<String>,
     /// Whether singletons are held back.
     pub holds_singletons: bool,
@@ -88,7 +88,7 @@ impl Restore {
         let _ = writeln!(text, "  {} every pod stops until its server is back", theme.paint(Role::Bad, "!"));
         for name in &self.without {
             let _ =
-                writeln!(text, "  · {name} is given up: it must stay off until `honey node replace {name}`");
+                writeln!(text, "  · {name} is abandoned: it must stay off until `honey node replace {name}`");
         }
         let _ = writeln!(text, "  · k3s stops on every server, {} is reset to the snapshot", self.server);
         if self.holds_singletons {

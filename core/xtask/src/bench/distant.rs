@@ -1,7 +1,7 @@
 //! Hosts at the end of long cables: how a look grows from three to thirty.
 //!
 //! Thirty boxes all live on this machine. Where a bare `ssh` to them grows
-//! beyond the bar by itself, their growth says nothing of honey: it is told
+//! beyond the bar by itself, their growth says nothing of honey: it is reported
 //! beside that of `ssh`, without a verdict. It is judged where hosts cost this
 //! machine nothing, as other people's machines do: boxes of the lab, behind
 //! relays as slow as the cables.

@@ -66,7 +66,7 @@ mod tests {
             object(10, "2", "y A 127.0.0.1", "created"),
             object(10, "3", "y TXT whatever", "created"),
             object(20, "4", "*.honey-start.north.shop.x A 192.0.2.2", "created"),
-            // One transaction, told line by line.
+            // One transaction, reported line by line.
             object(50, "1", "x A 127.0.0.2", "changed"),
             object(51, "2", "y A 127.0.0.2", "changed"),
             object(90, "1", "x A 127.0.0.1", "changed"),

@@ -1,4 +1,4 @@
-//! Application keys. A secret is told once, at the making.
+//! Application keys. A secret is returned once, at the making.
 
 use honey_lab::{Reply, Request};
 use serde_json::{Value, json};

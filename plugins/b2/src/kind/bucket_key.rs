@@ -96,7 +96,7 @@ impl WriteOnceSecretKind for BucketKey {
     fn schema() -> Schema {
         Schema::new(
             Self::NAME,
-            "An application key for one bucket. Its secret is told once by the vendor and stored by honey.",
+            "An application key for one bucket. Its secret is returned once by the vendor and stored by honey.",
         )
         .field(
             Field::text("name", "1 to 87 letters, digits and `-`; at the vendor honey's mark follows.")

@@ -45,7 +45,7 @@ pub(super) fn route(vendor: &Cloudflare, request: &Request, path: &[&str]) -> Ha
     }
 }
 
-/// What is told of a certificate later on.
+/// What is returned of a certificate later on.
 fn described(certificate: &Value) -> Value {
     let mut returned = certificate.clone();
     if let Some(fields) = returned.as_object_mut() {

@@ -330,7 +330,7 @@ fn observe(
     let Some(key) = Key::of(id, desired) else { return Ok(None) };
     let moves = desired.is_some_and(|desired| !desired.zone.is_empty() && desired.zone != key.zone);
     let zone_id = match plugin.api.zone_id(&key.zone) {
-        // A zone that was given up took its records with it; they are wanted in another one.
+        // A zone that was abandoned took its records with it; they are wanted in another one.
         Err(fault) if moves && fault.is("not-found") => return Ok(None),
         // A set that nobody wants any more is forgotten then. A token with fewer rights deletes none.
         Err(fault) if id.is_some() && fault.is("not-found") => {

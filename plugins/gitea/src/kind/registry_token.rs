@@ -1,4 +1,4 @@
-//! `registry-token`: an access token of an account. The token itself is told
+//! `registry-token`: an access token of an account. The token itself is returned
 //! once, and has no place for marks but the end of its name.
 
 use honey_sdk::{
@@ -63,7 +63,7 @@ impl WriteOnceSecretKind for RegistryToken {
     fn schema() -> Schema {
         Schema::new(
             Self::NAME,
-            "An access token of a Gitea account. It is told once by Gitea and stored by honey.",
+            "An access token of a Gitea account. It is returned once by Gitea and stored by honey.",
         )
         .field(Field::text("name", "Unique among the account's tokens.").required().immutable(FIXED))
         .field(Field::text("username", "The account.").required().immutable("a token belongs to one account"))

@@ -1,4 +1,4 @@
-//! Roles of a branch. Passwords are told at the making and at a reset.
+//! Roles of a branch. Passwords are returned at the making and at a reset.
 
 use honey_lab::{Reply, Request};
 use std::sync::Arc;

@@ -64,7 +64,7 @@ impl Power for Hetzner {
         } else {
             let is_off = match act("shutdown") {
                 Err(fault) if api::has_failed(&fault) => false,
-                // The action only tells that the wish was passed on.
+                // The action only says that the request was passed on.
                 asked => {
                     asked?;
                     becomes(self, ctx, id, wanted, SHUTDOWN_MS)?
@@ -81,7 +81,7 @@ impl Power for Hetzner {
         Err(Fault::timeout(format!("server {id} is not {} yet", name(wanted))))
     }
 
-    /// Asked for where the system does not answer: `reboot` would only tell it a wish.
+    /// Asked for where the system does not answer: `reboot` would only send it a request.
     fn reboot(&self, ctx: Context, id: &str) -> Result<(), Fault> {
         self.api.act(ctx, &format!("/servers/{id}/actions/reset"), &Value::Null)
     }

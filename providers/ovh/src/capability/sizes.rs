@@ -54,7 +54,7 @@ fn size(catalogue: &Value, plan: &Value) -> Option<Size> {
     })
 }
 
-/// What is in it: told with the plan, or with the product that it sells.
+/// What is in it: returned with the plan, or with the product that it sells.
 fn contents<'a>(catalogue: &'a Value, plan: &'a Value) -> Option<&'a Value> {
     let technical = |of: &'a Value| of.pointer("/blobs/technical").filter(|found| found["cpu"].is_object());
     technical(plan).or_else(|| {

@@ -95,10 +95,7 @@ impl Kind for Machine {
             ),
             Field::text("duration", "`P1M` when not given."),
             Field::text("pricing_mode", "`default` when not given."),
-            Field::flag(
-                "waive_withdrawal",
-                "Give up the right to withdraw, so that delivery begins at once.",
-            ),
+            Field::flag("waive_withdrawal", "Waive the right to withdraw, so that delivery begins at once."),
         ];
         Schema::new(Self::NAME, "A VPS: adopted by its service name, or ordered with consent to a price.")
             .sized("/order/plan", "/order/datacenter", || json!({"order": {"os": SYSTEM}}))

@@ -92,7 +92,7 @@ fn a_larger_plan_is_bought_once_and_waited_for() {
     assert_eq!(made["attributes"]["order"]["plan"], "model2");
 }
 
-/// A run that was given up with `--abandon` leaves no notes, and neither does a lost state.
+/// A run that was abandoned with `--abandon` leaves no notes, and neither does a lost state.
 #[test]
 fn an_upgrade_that_is_under_way_is_not_ordered_beside() {
     let asked = |orders: &[(u64, &str, &str, &str)]| {

@@ -241,7 +241,7 @@ impl Shop {
     }
 
     /// A cutover leaves a standby that can take over as it is. Only where somebody has scaled its worker an apply puts that
-    /// right, and one that was given up for dead is built anew.
+    /// right, and one that was declared dead is built anew.
     fn make_standby(&self, instance: &str) {
         let (operator, machine) = (&self.cluster.operator, self.machine(instance));
         if machine.shell("systemctl -q is-active k3s").unwrap().ok() {

@@ -23,7 +23,7 @@ pub(crate) fn failed_and_fixed(cluster: &TestCluster) {
     assert_ne!(tried, before);
     operator.honey(&["apply", "--resume"]).code(4);
     assert_ne!(field(operator, "job/migrate", ".metadata.uid"), tried, "it ran again");
-    // Given up and planned anew: a replacement with its reason.
+    // Abandoned and planned anew: a replacement with its reason.
     operator.honey(&["apply", "--abandon"]).code(0);
     let plan = operator.honey(&["plan"]).code(0).output();
     assert!(plan.contains("failed"), "{plan}");

@@ -2,7 +2,7 @@
 //!
 //! | Fault | What only reads, or may be repeated | What changes something |
 //! |---|---|---|
-//! | 401, 403, 422 | **surface**: typed, with the vendor's words, never sent more than twice | the same |
+//! | 401, 403, 422 | **surface**: typed, with the vendor's message, never sent more than twice | the same |
 //! | 404 | **answer**: nothing is there, or it is gone already; else **surface** | the same |
 //! | locked | **wait** for it, or **surface** as what waiting helps (the engine waits); **answer** where it can be done without | the same |
 //! | 429 | **wait**, at least as long as the vendor asked, then go on | the same: nothing was done |
@@ -27,7 +27,7 @@ pub enum Outcome {
     Retry,
     /// Waited, and went on.
     Wait,
-    /// Told it, typed.
+    /// Reported, typed.
     Surface,
     /// Looked what had become of it, and went on.
     Resume,
@@ -141,7 +141,7 @@ fn refused(met: &Met<'_>, status: u16, classes: &[FaultClass]) -> Result<Outcome
         return Err(format!("of the wrong class: {}", describe(fault)));
     }
     if fault.vendor.as_ref().is_none_or(|vendor| vendor.status != status) {
-        return Err(format!("the vendor's words are lost: {}", describe(fault)));
+        return Err(format!("the vendor's message is lost: {}", describe(fault)));
     }
     if met.sent > 2 {
         return Err(format!("sent {} times", met.sent));

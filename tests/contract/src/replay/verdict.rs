@@ -35,7 +35,7 @@ pub(super) fn refused(subject: &Subject, one: &Use, example: &Example, played: &
         return None;
     }
     let Some(vendor) = &fault.vendor else {
-        return Some(format!("{at}: the vendor's own words are lost: {fault} [{}]", fault.code));
+        return Some(format!("{at}: the vendor's message is lost: {fault} [{}]", fault.code));
     };
     // Authentication and paging may answer with a status of success.
     if example.status >= 400 && vendor.status != example.status {

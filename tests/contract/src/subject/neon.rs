@@ -68,7 +68,7 @@ fn task(body: &mut Value, state: Task) -> bool {
     found
 }
 
-/// A password that is not stored (412) or cannot be told is made anew.
+/// A password that is not stored (412) or cannot be returned is made anew.
 fn absorbs(method: &str, path: &str, status: u16, code: &str) -> bool {
     missing_is_an_answer(method, path, status, code)
         || path.ends_with("/reveal_password") && matches!(status, 404 | 405 | 409 | 412 | 501)

@@ -1,4 +1,4 @@
-//! Where a test finds the built plugins and the vendors' own words.
+//! Where a test finds the built plugins and the vendors' specifications and examples.
 
 use std::{
     path::{Path, PathBuf},

@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// The instance [default: the active instance; project.default before the first apply]
     #[arg(long, value_name = "NAME")]
     pub(crate) provider: Option<String>,
-    /// A server that is dead for good and is given up; may be repeated
+    /// A server that is dead for good and is abandoned; may be repeated
     #[arg(long, value_name = "NODE")]
     pub(crate) without: Vec<String>,
     /// The cluster's name (PROJECT-INSTANCE), where nobody can type it

@@ -16,10 +16,10 @@ pub(crate) struct Leaving {
     /// The instance [default: the active instance; project.default before the first apply]
     #[arg(long, value_name = "NAME")]
     pub(crate) provider: Option<String>,
-    /// Give up what pods keep in emptyDir volumes
+    /// Discard what pods keep in emptyDir volumes
     #[arg(long)]
     pub(crate) delete_emptydir_data: bool,
-    /// Give up pods that nothing makes again
+    /// Delete pods that nothing makes again
     #[arg(long)]
     pub(crate) delete_unmanaged: bool,
     /// How long pods may take to leave: `90s`, `10m`

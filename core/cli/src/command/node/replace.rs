@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     /// You made sure that the machine is off: nobody else can tell
     #[arg(long)]
     pub(crate) machine_is_off: bool,
-    /// Give up the files of volumes that lie on its disk alone
+    /// Discard the files of volumes that lie on its disk alone
     #[arg(long)]
     pub(crate) delete_volumes: bool,
     /// The servers' names (node-2,node-3), where nobody can type them

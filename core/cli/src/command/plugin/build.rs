@@ -114,7 +114,7 @@ fn compile(folder: &Path) -> Result<PathBuf, Failure> {
         |error| with_help(format!("cargo does not start: {error}"), "install Rust: https://rustup.rs"),
     )?;
     if !output.status.success() {
-        let help = format!("the compiler's words stand above; the target is `rustup target add {TARGET}`");
+        let help = format!("the compiler's output is above; the target is `rustup target add {TARGET}`");
         return Err(with_help("the guest does not compile".to_owned(), &help));
     }
     let text = String::from_utf8_lossy(&output.stdout);

@@ -114,7 +114,7 @@ pub(super) fn set_rolled_back(state: &mut State, instance: &str, number: Option<
     before != number
 }
 
-/// Whether the stack is as wanted after it. Another part says nothing of one that a run which was given up left half done.
+/// Whether the stack is as wanted after it. Another part says nothing of one that a run which was abandoned left half done.
 pub(super) fn is_about_stack(plan: &Plan) -> bool {
     let of_stack = |operation: &Operation| matches!(operation.kind.as_str(), KUBE_OBJECT | KUBE_SECRET);
     plan.only.is_none() || plan.operations.iter().any(of_stack)

@@ -1,4 +1,4 @@
-//! A run that was not finished: opened to go on with it, or given up.
+//! A run that was not finished: opened to go on with it, or abandoned.
 
 use honey_engine::RunKind;
 use honey_lowering as lower;
@@ -67,7 +67,7 @@ fn nothing_unfinished() -> FlowError {
     FlowError::refused(finding.with_help("see `honey status`"))
 }
 
-/// Gives the unfinished apply up and names it, or a cutover that has moved the active role. What it did stays and is recorded;
+/// Abandons the unfinished apply and names it, or a cutover that has moved the active role. What it did stays and is recorded;
 /// what it had begun to make is remembered for the next run. Its journal is kept for reading. Takes the state lock.
 ///
 /// # Errors
@@ -82,7 +82,7 @@ pub async fn abandon(session: &Session) -> Result<String, FlowError> {
         let read = store.load().await;
         let ending = ending(store, &name).await;
         if !ending.can_be_abandoned {
-            let text = format!("the run `{name}` is not given up half-way");
+            let text = format!("the run `{name}` is not abandoned half-way");
             let help = match ending.kind {
                 RunKind::Cutover => format!(
                     "until it has ended, no singleton may run; {}, or take it back: `honey cutover --abort`",
@@ -99,7 +99,7 @@ pub async fn abandon(session: &Session) -> Result<String, FlowError> {
             // As it is. The claim of whoever began the move, and was only frozen, is refused then as one from an older state.
             store.save(&mut state).await?;
         }
-        unfinished::abandon(session, &name, "given up with `honey apply --abandon`").await?;
+        unfinished::abandon(session, &name, "abandoned with `honey apply --abandon`").await?;
         Ok(name)
     }
     .await;

@@ -218,7 +218,7 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
 async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Option<Vouched>, FlowError> {
     let is_its_maintenance =
         |request: Request| request.kind.is_maintenance() && request.instance() == Some(from);
-    let why = format!("`{from}` is given up");
+    let why = format!("`{from}` is abandoned");
     procedure::set_aside(session, lock, &why, is_its_maintenance).await?;
     let store = session.ports.store.as_ref();
     let Some(run) = store.unsealed().await? else { return Ok(None) };

@@ -30,7 +30,7 @@ pub async fn doctor(others: &Session, instances: &[Patient], tokens: &Tokens) ->
     let state = others.state().await.unwrap_or_else(|_| State::empty(""));
     let mut wanted = Vec::new();
     for (name, session) in instances {
-        // What is wrong with the configuration is told by who checks it.
+        // What is wrong with the configuration is reported by whoever checks it.
         let desired = crate::phase::lowered::without_answers(session, name).await.unwrap_or_default();
         wanted.push((name.as_str(), session, desired));
     }

@@ -6,7 +6,7 @@ use honey_model::{Check, Diagnostic};
 
 use crate::{Session, phase::secrets::judged};
 
-/// What is wrong with them, over all instances. Those of plugins are told with their plugin.
+/// What is wrong with them, over all instances. Those of plugins are reported with their plugin.
 pub(super) async fn check(others: &Session, instances: &[(String, Session)]) -> Vec<Check> {
     let plugins = others.config.plugins.values();
     let of_plugins: BTreeSet<&String> = plugins.flat_map(|plugin| plugin.secrets.values()).collect();

@@ -266,7 +266,7 @@ fn without<'a>(state: &'a State, kept: &BTreeSet<Address>) -> Cow<'a, State> {
     Cow::Owned(state)
 }
 
-/// The state with what a run that was given up had begun to make, at a vendor or in the cluster, and nobody wants any more: like
+/// The state with what a run that was abandoned had begun to make, at a vendor or in the cluster, and nobody wants any more: like
 /// any other orphan it is looked at and deleted. What is wanted is found by its marks or its name, or gone on with.
 fn with_begun<'a>(state: Cow<'a, State>, instance: &str, desired: &Desired) -> Cow<'a, State> {
     let at_vendors = state.begun_records().filter(|(_, record)| record.driver != DRIVER);

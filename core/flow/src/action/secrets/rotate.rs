@@ -99,7 +99,7 @@ pub async fn plan(
     Ok(Rotation { planned, choice, options })
 }
 
-/// Gives an unfinished run up that changes nothing but these objects: a rotation that did not end. What it did is recorded.
+/// Abandons an unfinished run that changes nothing but these objects: a rotation that did not end. What it did is recorded.
 async fn set_aside(session: &Session, objects: &[Address]) -> Result<(), FlowError> {
     let store = session.ports.store.as_ref();
     let Some(run) = store.unsealed().await? else { return Ok(()) };
@@ -201,7 +201,7 @@ async fn take_back(
     planned.plan.message = Some(format!("secrets rotate {}: the old value again", choice.name));
     planned.plan.rotates = Some(choice.name.to_string());
     match attempt(&session, lock, planned, options).await {
-        // It is back, and the checks that do not hold with it either are told with what failed first.
+        // It is back, and the checks that do not hold with it either are reported with what failed first.
         Ok(_) | Err(FlowError::Unhealthy(_)) => {}
         Err(other) => return Err(other),
     }

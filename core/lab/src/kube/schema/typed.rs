@@ -88,7 +88,7 @@ fn list(value: &Value, items: &Node, merge: &ListType, path: &mut Vec<PathSegmen
     }
 }
 
-/// Why an item cannot be told from its neighbours.
+/// Why an item cannot be distinguished from its neighbours.
 fn no_key(item: &Value, merge: &ListType) -> Option<String> {
     match merge {
         ListType::Atomic => None,

@@ -1,4 +1,4 @@
-//! A server that was given up stays down: stopped where it answers after all,
+//! A server that was abandoned stays down: stopped where it answers after all,
 //! switched off where its vendor can, else on the operator's word.
 
 use honey_flow::{
@@ -10,7 +10,7 @@ use honey_flow::{
 };
 use honey_model::Fault;
 
-/// A server that was given up must not come back by itself while this goes on.
+/// A server that was abandoned must not come back by itself while this goes on.
 pub(super) async fn fence(session: &Session, instance: &str, server: &Server) -> Result<String, Fault> {
     // A vendor without power control has nobody else to ask: the operator named the server as dead.
     let vouched = power_control(session, instance).is_none();

@@ -11,7 +11,7 @@
 //! |---|---|
 //! | `prepare` | what will be done, before anything is |
 //! | `step` | the steps, as journals have them and as they are shown |
-//! | `fence` | a server that was given up stays down |
+//! | `fence` | a server that was abandoned stays down |
 //! | `quarantine` | the restored API alone: what may not run is held back |
 //! | `gone` | what the snapshot has of machines and of the stack that went since |
 //! | `rejoin` | the others with clean data |
@@ -59,7 +59,7 @@ pub struct Restored {
     pub returned: Vec<String>,
 }
 
-/// Goes back to a snapshot of etcd: fences the servers that are given up, stops the others, resets the one that has
+/// Goes back to a snapshot of etcd: fences the servers that are abandoned, stops the others, resets the one that has
 /// the snapshot, holds back singletons that may not run here, and lets the other servers join anew, one after
 /// another.
 ///

@@ -1,5 +1,5 @@
 //! What a restore will do, before it does anything: which snapshot, on which
-//! server, who joins again and who is given up. Changes nothing.
+//! server, who joins again and who is abandoned. Changes nothing.
 
 use honey_flow::{
     FlowError, Session,
@@ -24,13 +24,13 @@ pub struct RestorePlan {
     pub server: String,
     /// Servers that join again, in order, then agents.
     pub rejoin: Vec<String>,
-    /// Servers and agents that are given up until they are replaced.
+    /// Servers and agents that are abandoned until they are replaced.
     pub without: Vec<String>,
 }
 
 impl RestorePlan {
     /// Whether this unfinished restore does what `asked` is to do: it goes back to the same snapshot, and waits for no
-    /// server that is given up by now.
+    /// server that is abandoned by now.
     pub(super) fn goes_on_as(&self, asked: &Self) -> bool {
         (&self.instance, &self.snapshot) == (&asked.instance, &asked.snapshot)
             && asked.without.iter().all(|name| self.without.contains(name))
@@ -71,7 +71,7 @@ pub async fn prepare(
         let text = format!("{name} does not answer: {fault}");
         let help = format!(
             "a server that still runs would go on as a second cluster. Bring it back; or, when it is dead for good, \
-             `--without {name}` gives it up (its vendor switches it off where it can)"
+             `--without {name}` abandons it (its vendor switches it off where it can)"
         );
         return Err(FlowError::refused(
             Diagnostic::error(codes::SERVER_SILENT_BEFORE_RESTORE, text).with_help(help),

@@ -135,7 +135,7 @@ fn hide(prior: &Value, desired: &Value, list: &str) -> Value {
                 None if items.len() == others.len() => others.get(at),
                 None => None,
             };
-            // Beside a secret nothing is shown that cannot be told from it.
+            // Beside a secret nothing is shown that cannot be distinguished from it.
             let guarded = others.iter().any(holds_secret);
             let one = |(at, item): (usize, &Value)| match other(at) {
                 Some(other) => hide(item, other, list),

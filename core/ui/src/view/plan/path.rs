@@ -71,7 +71,7 @@ fn short(path: &[Segment], pod: bool) -> String {
             return plain(
                 path.strip_prefix(&[Segment::Field("spec".to_owned())][..])
                     .filter(|rest| {
-                        // The pods' own labels and annotations are told from the object's.
+                        // The pods' own labels and annotations are distinguished from the object's.
                         rest.len() > 1 && starts(rest, &["template", "metadata"])
                     })
                     .unwrap_or(path),

@@ -11,7 +11,7 @@ pub fn reason(reason: &Reason) -> String {
     match reason {
         Reason::Absent => "does not exist yet".to_owned(),
         Reason::Unobserved { until } => format!("cannot be read before {} is there", list(until)),
-        Reason::Begun => "a run that was given up began it: goes on there".to_owned(),
+        Reason::Begun => "a run that was abandoned began it: goes on there".to_owned(),
         Reason::Gone { id } => format!("recorded as {id} but gone"),
         Reason::Exchanged { recorded, found } => format!("recorded as {recorded} but found as {found}"),
         Reason::Unrecorded { id } => format!("{id} carries our ownership label and is not in the state"),

@@ -381,7 +381,7 @@ fn refusals_keep_the_vendors_words_and_failed_actions_are_faults() {
         json!({"error": {"code": "invalid_input", "message": "invalid input", "details": {"fields": [{"name": "location", "messages": ["unknown"]}]}}}).to_string().into_bytes(),
     );
     let fault = create(&host, None).expect_err("refused");
-    let vendor = fault.vendor.expect("the vendor's words");
+    let vendor = fault.vendor.expect("the vendor's message");
     assert_eq!(
         (fault.class.as_str(), vendor.message.as_str()),
         ("invalid", "invalid input (field `location`)")
