@@ -88,7 +88,7 @@ async fn a_guest_cannot_speak_in_honeys_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refused_settings_are_told_in_the_guests_words() {
+async fn refused_settings_are_reported_with_the_guests_message() {
     let world = World::new();
     let fault = check(&*world.behaving("refuse").await).await.unwrap_err();
     caught(&fault, "HNY0418", FaultClass::Invalid);
@@ -109,7 +109,7 @@ async fn no_call_sees_the_memory_of_another_except_through_the_cache() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn desired_values_are_looked_at_before_the_guest_is() {
+async fn desired_values_are_checked_before_the_guest_is() {
     let world = World::new();
     let plugin = world.behaving("loop").await;
     let checked = plugin.check("thing", &json!({"sise": "big"})).await.unwrap();

@@ -31,7 +31,7 @@ fn run(folder: &Path, program: &Path, arguments: &[&str]) -> String {
 }
 
 #[test]
-fn a_new_integration_builds_and_keeps_every_law_as_it_is() {
+fn a_new_integration_builds_and_passes_every_check_as_it_is() {
     let place = tempfile::tempdir().expect("a folder");
     let sdk = root().join("plugins/sdk");
     let sdk = sdk.to_str().expect("a path");

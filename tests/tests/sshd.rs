@@ -381,7 +381,7 @@ async fn what_cannot_be_opened_says_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_host_that_accepts_and_says_nothing_is_given_up() {
+async fn a_host_that_accepts_and_says_nothing_is_abandoned() {
     let sshd = Sshd::start();
     let (context, _) = context();
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -470,7 +470,7 @@ async fn hostile_output_is_bounded_and_escaped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_call_ends_with_its_deadline_or_the_operator_s_wish() {
+async fn a_call_ends_with_its_deadline_or_the_operator_s_request() {
     let sshd = Sshd::start();
     let key = sshd.public("login");
     fs::write(sshd.path("authorized"), format!("command=\"exec sleep 5\" {key}")).unwrap();

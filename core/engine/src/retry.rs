@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_other_side_asked_for_is_honoured_or_given_up() {
+    fn what_the_other_side_asked_for_is_honoured_or_abandoned() {
         let mut limited = fault(FaultClass::RateLimited);
         limited.retry_after = Some(Duration::from_mins(1));
         let pause = Some(Duration::from_millis(250));

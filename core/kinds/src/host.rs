@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn packages_that_a_wrong_clock_keeps_away_are_told_as_that() {
+    async fn packages_that_a_wrong_clock_keeps_away_are_reported_as_that() {
         let reported = async |clock_behind: i64| {
             let world = World::default();
             let now = clock::now_seconds();

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_are_told_in_the_words_of_what_is_wanted() {
+    fn rules_are_reported_in_the_words_of_what_is_wanted() {
         let desired: spec::HostFirewall = typed(Some(&json!({"machine": null, "ssh_port": 22, "rules": [
             {"port": SSH, "protocol": "tcp", "from": "any"}, {"port": "443", "protocol": "tcp", "from": "any"},
             {"port": "2379:2380", "protocol": "tcp", "from": null},

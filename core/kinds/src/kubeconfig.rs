@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn no_key_is_told_and_only_another_access_differs() {
+    fn no_key_is_shown_and_only_another_access_differs() {
         let open = desired(false);
         let same = found(&json!({}), &open, &stored(&open)).unwrap();
         assert!(!serde_json::to_string(&same).unwrap().contains("a2V5"));

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn an_earlier_key_that_stays_for_now_is_told_once() {
+    fn an_earlier_key_that_stays_for_now_is_reported_once() {
         let wanted = json!({"machine": {"ipv4": "192.0.2.1"}, "packages": [], "login_key": {"key": NEW}});
         let desired: Host = serde_json::from_value(wanted).unwrap();
         let (before, after) = (host(&[(OLD, true)], OLD), host(&[(OLD, true), (NEW, true)], OLD));

@@ -80,7 +80,7 @@ mod tests {
     use super::others;
 
     #[test]
-    fn only_tools_that_look_after_nothing_give_up_their_fields() {
+    fn only_tools_that_look_after_nothing_release_their_fields() {
         let object = |managers: &[(&str, &str)]| {
             let entries: Vec<Value> = managers
                 .iter()

@@ -120,7 +120,7 @@ mod tests {
     use super::{is_earlier, replica_set};
 
     #[test]
-    fn a_pod_of_an_earlier_template_is_told_by_its_replica_set() {
+    fn a_pod_of_an_earlier_template_is_recognized_by_its_replica_set() {
         let of = |revision: &str| json!({"metadata": {"annotations": {"deployment.kubernetes.io/revision": revision}}});
         assert!(is_earlier(&of("1"), &of("2")));
         assert!(!is_earlier(&of("2"), &of("2")));

@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_of_a_reference_is_told_from_what_has_one_in_it() {
+    fn what_is_made_of_a_reference_is_distinguished_from_what_has_one_in_it() {
         let mut parameters = [("p".to_owned(), json!("${secret:pw}"))].into();
         let hidden = hide(&mut parameters);
         let others = exchanged(&parameters, &hidden);

@@ -131,7 +131,7 @@ fn marks_that_somebody_took_off_are_put_back() {
 
 /// Its record is from before that run, and with it what standbys follow and a rollback goes by.
 #[test]
-fn what_a_run_that_was_given_up_had_changed_is_seen_through() {
+fn what_a_run_that_was_abandoned_had_changed_is_seen_through() {
     let wanted = desired([resource("w/a", json!({"n": 2}))]);
     let (world, mut state) = made(vec![resource("w/a", json!({"n": 2}))]);
     assert!(plan(&wanted, &world, &state).unwrap().is_empty());
@@ -293,7 +293,7 @@ fn one_that_moved_to_the_place_of_a_dead_one_is_not_named_twice() {
 }
 
 #[test]
-fn what_another_instance_has_is_told_by_the_name_of_that_one() {
+fn what_another_instance_has_is_reported_by_the_name_of_that_one() {
     let (mut world, mut state) = made(vec![resource("w/a", json!({}))]);
     let record = state.resources.remove(&address("w/a")).unwrap();
     state.resources.insert(address("old/a"), record);
@@ -351,7 +351,7 @@ fn whoever_would_replace_data_reads_how_it_stays() {
 }
 
 #[test]
-fn what_its_vendor_would_keep_is_told_before_anything_goes() {
+fn what_its_vendor_would_keep_is_reported_before_anything_goes() {
     let (mut world, state) = made(vec![resource("w/a", json!({}))]);
     world.objects.get_mut(&address("w/a")).unwrap().outputs["not_deletable"] = json!("it is protected");
     let none = desired([]);
@@ -381,7 +381,7 @@ fn what_a_machine_has_is_not_deleted_before_the_machine() {
 }
 
 #[test]
-fn every_failed_look_is_listed_and_no_plan_is_made() {
+fn every_failed_read_is_listed_and_no_plan_is_made() {
     let wanted =
         desired([resource("w/a", json!({})), resource("w/b", json!({})), resource("w/c", json!({}))]);
     let mut observed = World::default().observe(&wanted, &State::empty("l"));
@@ -398,7 +398,7 @@ fn every_failed_look_is_listed_and_no_plan_is_made() {
 }
 
 #[test]
-fn what_a_vendor_does_not_have_is_told_as_that_and_once() {
+fn what_a_vendor_does_not_have_is_reported_as_that_and_once() {
     let wanted = desired([resource("w/a", json!({})), resource("w/b", json!({}))]);
     let mut observed = World::default().observe(&wanted, &State::empty("l"));
     for name in ["w/a", "w/b"] {

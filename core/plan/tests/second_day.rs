@@ -21,7 +21,7 @@ fn changed(found: Value, wanted: Value) -> Vec<(String, Option<Value>, Option<Va
 }
 
 #[test]
-fn a_secret_that_is_told_back_is_compared_whatever_the_record_says() {
+fn a_secret_that_is_returned_back_is_compared_whatever_the_record_says() {
     let secret = || value::secret("k", None);
     let url = || json!({"$concat": ["postgres://u:", secret(), "@h/db"]});
     let wanted = json!({"whole": {"alone": secret(), "url": url()}});
@@ -54,7 +54,7 @@ fn a_digest_that_was_found_answers_before_the_record_for_any_field() {
 
 /// A vendor tells a token once, and another one when it is made again.
 #[test]
-fn what_has_a_secret_that_is_told_anew_changes_in_the_same_plan() {
+fn what_has_a_secret_that_is_returned_anew_changes_in_the_same_plan() {
     let wanted = |region: &str| {
         let token = resource("w/token", json!({"secret": "test.pull", "region": region}));
         let pull = resource("w/pull", json!({"whole": {"k": value::secret("test.pull", None)}, "n": 1}));

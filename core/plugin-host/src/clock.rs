@@ -63,7 +63,7 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn skipped_waits_move_the_clock_and_are_told() {
+    async fn skipped_waits_move_the_clock_and_are_reported() {
         let (clock, hour) = (Clock::skipping(), Duration::from_hours(1));
         let before = clock.now();
         clock.sleep(hour).await;

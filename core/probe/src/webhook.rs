@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_document_is_posted_and_what_refuses_it_is_told_without_the_address() {
+    async fn a_document_is_posted_and_what_refuses_it_is_reported_without_the_address() {
         let (webhook, server) = answering("204 No Content");
         WebhookNotifier.post(&webhook, DOCUMENT).await.unwrap();
         let request = server.join().unwrap();

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_is_told_in_days_and_judged_by_the_whole() {
+    fn what_is_left_is_reported_in_days_and_judged_by_the_whole() {
         let valid = |days: i64, left: i64| Validity { from: NOW + left - days * DAY, until: NOW + left };
         assert_eq!(left(valid(90, 60 * DAY), NOW), "60 days");
         assert_eq!(left(valid(90, -3 * DAY), NOW), "0 h");

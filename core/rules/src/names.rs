@@ -80,7 +80,7 @@ mod tests {
     use super::refusal;
 
     #[test]
-    fn names_that_no_cluster_takes_are_told_wherever_they_stand() {
+    fn names_that_no_cluster_takes_are_reported_wherever_they_stand() {
         let pods = |kind: &str, metadata: Value, pod: Value| {
             json!({ "apiVersion": "apps/v1", "kind": kind, "metadata": { "name": "a" },
                 "spec": { "template": { "metadata": metadata, "spec": pod } } })

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn amounts_that_kubernetes_does_not_read_are_told() {
+    fn amounts_that_kubernetes_does_not_read_are_reported() {
         for wrong in ["512MB", "1 Gi", "0,5", "2gb", "1.2.3"] {
             assert!(refused(json!({ "limits": { "memory": wrong } })).contains(wrong), "{wrong}");
         }

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_that_are_served_no_more_are_told_with_the_one_that_is() {
+    fn versions_that_are_served_no_more_are_reported_with_the_one_that_is() {
         let budget = json!({ "apiVersion": "policy/v1beta1", "kind": "PodDisruptionBudget" });
         assert!(refused(&budget).contains("`policy/v1` now"));
         assert_eq!((refusal(&budget, Some(24)), refusal(&budget, None)), (None, None));
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn pods_that_no_cluster_would_take_are_told() {
+    fn pods_that_no_cluster_would_take_are_reported() {
         let one = |more: Value| {
             let mut container = json!({ "name": "main", "image": "a" });
             container.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_registry_told_is_kept_for_that_image() {
+    fn what_a_registry_reported_is_kept_for_that_image() {
         let plain = worker(json!({ "name": "worker", "image": "r.io/a@sha256:1", "args": ["daily"] }));
         let mut object = plain.clone();
         assert!(put(&mut object, "n", unknown).is_err());

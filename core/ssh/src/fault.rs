@@ -382,7 +382,7 @@ mod tests {
     use honey_model::FaultClass;
 
     #[test]
-    fn ssh_s_words_become_codes() {
+    fn ssh_s_messages_become_codes() {
         let cases = [
             ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "HNY0501", FaultClass::Transient),
             ("ssh: connect to host 192.0.2.1 port 22: Connection timed out", "HNY0502", FaultClass::Timeout),
@@ -454,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_s_words_are_escaped_and_bounded() {
+    fn a_host_s_output_is_escaped_and_bounded() {
         let fault = step("h", "packages", "apt", "no", &format!("{}\u{1b}[2Jend", "x".repeat(100_000)));
         assert!(fault.message.len() < 2000 && !fault.message.contains('\u{1b}'));
         assert!(fault.message.contains("\\u{1b}"));

@@ -185,7 +185,7 @@ fn a_release_that_cannot_be_fetched_is_no_k3s_that_did_not_come_up() {
 }
 
 #[test]
-fn k3s_is_not_kept_from_starting_by_looks_whether_it_has() {
+fn k3s_is_not_kept_from_starting_by_checks_whether_it_has() {
     let host = Host::new();
     host.write("etc/systemd/system/k3s.service", "ExecStart=/usr/local/bin/k3s server\n");
     host.tool("k3s", "echo 'k3s version v1.34.6+k3s1 (stand-in)'");

@@ -161,7 +161,7 @@ mod tests {
 
     /// Whoever reads that a key begins with age1 sees that theirs does.
     #[test]
-    fn the_key_of_a_token_is_told_from_none() {
+    fn the_key_of_a_token_is_distinguished_from_none() {
         let own = Keys::generate();
         let refused = |other: &str| Keys::new(&[own.1.clone(), other.to_owned()], &own.0).err().unwrap();
         let token = refused("age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t");

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn without_the_file_the_place_is_told_in_words() {
+    fn without_the_file_the_place_is_reported_in_words() {
         let text = render(&[at("servrs", "HNY0103", "unknown key")], &Theme::plain(), &|_| None);
         assert!(text.contains("unknown key (honey.toml:3:1)"), "{text}");
     }
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_tell_who_and_the_vendors_words() {
+    fn faults_name_who_and_the_vendors_message() {
         let mut failed = Fault::new(
             FaultClass::Quota,
             honey_model::Code::read("hetzner::limit"),

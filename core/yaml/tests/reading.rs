@@ -35,7 +35,7 @@ fn scalars_mean_what_they_mean_to_kubectl() {
 }
 
 #[test]
-fn a_refusal_has_its_place_and_its_words() {
+fn a_refusal_has_its_place_and_its_message() {
     for (text, line, column, subject) in [
         ("a:\n  b: .inf\n", 2, 6, Some(".inf")),
         ("a: 1\nb: 2\na: 3\n", 3, 1, Some("a")),

@@ -345,7 +345,7 @@ fn a_key_that_has_expired_or_is_to_end_otherwise_is_made_anew() {
 }
 
 #[test]
-fn refusals_keep_the_vendors_words() {
+fn refusals_keep_the_vendors_message() {
     for (status, code, class) in [
         (401, "unauthorized", "forbidden"),
         (403, "storage_cap_exceeded", "quota"),

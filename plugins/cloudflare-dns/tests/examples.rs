@@ -16,7 +16,7 @@ fn host() -> MockHost {
 }
 
 #[test]
-fn example_refusals_keep_the_vendors_words() {
+fn example_refusals_keep_the_vendors_message() {
     for (name, example) in examples("cloudflare") {
         let (status, body) = (example["status"].as_u64().unwrap_or(200), &example["body"]);
         if status < 400 {

@@ -256,7 +256,7 @@ fn a_cname_in_the_way_is_named() {
 }
 
 #[test]
-fn a_zone_that_the_world_does_not_ask_for_is_told_once() {
+fn a_zone_that_the_world_does_not_ask_for_is_reported_once() {
     for (status, level) in [("pending", "Warn"), ("moved", "Error")] {
         let host = host();
         host.expect("GET", "/zones?name=example.com")
@@ -273,7 +273,7 @@ fn a_zone_that_the_world_does_not_ask_for_is_told_once() {
 }
 
 #[test]
-fn what_keeps_visitors_of_an_active_zone_away_is_told() {
+fn what_keeps_visitors_of_an_active_zone_away_is_reported() {
     for (field, value, hint) in [
         ("paused", json!(true), "firewall"),
         ("type", json!("partial"), "cdn.cloudflare.net"),
@@ -293,7 +293,7 @@ fn what_keeps_visitors_of_an_active_zone_away_is_told() {
 }
 
 #[test]
-fn a_new_name_that_the_edge_has_no_certificate_for_is_told() {
+fn a_new_name_that_the_edge_has_no_certificate_for_is_reported() {
     for (name, proxied, warns) in [
         ("example.com", true, false),
         ("*.example.com", true, false),
@@ -310,7 +310,7 @@ fn a_new_name_that_the_edge_has_no_certificate_for_is_told() {
 }
 
 #[test]
-fn a_new_name_in_a_part_that_others_answer_for_is_told() {
+fn a_new_name_in_a_part_that_others_answer_for_is_reported() {
     for (name, server, is_reported) in [
         ("api.dev.example.com", "ns1.other.net", true),
         ("a.b.dev.example.com", "ns1.other.net", true),
@@ -367,7 +367,7 @@ fn who_names_a_part_of_a_zone_reads_which_zone_it_is_in() {
 }
 
 #[test]
-fn a_zone_that_was_given_up_keeps_no_set_from_another_one() {
+fn a_zone_that_was_abandoned_keeps_no_set_from_another_one() {
     let host = host();
     let read_again = |wanted: Value| {
         host.expect("GET", "/zones?name=old.example").reply(200, ok(json!([])));
@@ -581,7 +581,7 @@ fn a_swap_leaves_records_of_others_alone_and_minds_no_comment() {
 }
 
 #[test]
-fn who_was_here_between_look_and_batch_is_told() {
+fn who_was_here_between_read_and_batch_is_reported() {
     let host = with_zone();
     host.expect("GET", AT_API).reply(200, ok(json!([record("1", "127.0.0.1", Some(MARK))])));
     // Deleted in between: the vendor refuses the batch, and a second look shows what there is.
@@ -653,7 +653,7 @@ fn a_private_key_never_goes_to_the_vendor() {
 }
 
 #[test]
-fn refusals_keep_the_vendors_words() {
+fn refusals_keep_the_vendors_message() {
     for (status, body, class, code) in [
         (403, refused(10_000, "Authentication error"), "auth", "10000"),
         (403, refused(9109, "Unauthorized to access requested resource"), "forbidden", "9109"),

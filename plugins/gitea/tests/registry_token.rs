@@ -152,7 +152,7 @@ fn deleting_forgets_the_token_and_gone_is_done() {
 }
 
 #[test]
-fn refusals_keep_the_servers_words() {
+fn refusals_keep_the_servers_message() {
     for (status, message, class) in [
         (401, "auth required", "auth"),
         (403, "token does not have the scope", "forbidden"),

@@ -184,7 +184,7 @@ fn marks_find_the_project_again_when_every_record_is_lost() {
 }
 
 #[test]
-fn a_project_that_the_list_only_names_is_looked_at() {
+fn a_project_that_the_list_only_names_is_read() {
     let host = host();
     let (target, mut page) = list(json!([project("p9", "honeydue-staging")]));
     page["unavailable_project_ids"] = json!(["p0", "p1"]);
@@ -438,7 +438,7 @@ fn branches_are_made_once_and_keep_their_compute() {
 }
 
 #[test]
-fn refusals_keep_the_vendors_words() {
+fn refusals_keep_the_vendors_message() {
     for (status, body, class) in [
         (401, json!({"code": "", "message": "Authorization failed"}), "auth"),
         (403, json!({"code": "", "message": "no"}), "forbidden"),

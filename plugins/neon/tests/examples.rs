@@ -60,7 +60,7 @@ fn recorded_answers_are_understood() {
 }
 
 #[test]
-fn recorded_refusals_keep_the_vendors_words() {
+fn recorded_refusals_keep_the_vendors_message() {
     for (name, example) in examples("neon") {
         let status = example["status"].as_u64().unwrap_or(200);
         if status < 400 {

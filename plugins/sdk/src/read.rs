@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn null_is_missing_and_places_are_told() {
+    fn null_is_missing_and_places_are_reported() {
         let tree = json!({"id": 7, "names": null, "comment": null, "labels": null, "how": null});
         assert!(read::<Thing>(&tree).expect("fits").names.is_empty());
         assert!(message(&json!({"id": null})).contains("missing field `id`"));

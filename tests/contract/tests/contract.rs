@@ -26,7 +26,7 @@ async fn every_plugin_keeps_its_vendors_contract() {
 /// Another folder of the same layout: endpoints that nobody uses, vendors that
 /// nobody knows, files that are none, and answers that no plugin may mistake.
 #[tokio::test(flavor = "multi_thread")]
-async fn any_folder_of_answers_is_told_about() {
+async fn any_folder_of_answers_is_reported() {
     let folder = std::env::temp_dir().join(format!("honey-answers-{}", std::process::id()));
     let write = |name: &str, text: &str| {
         let path: PathBuf = folder.join(name);

@@ -190,7 +190,7 @@ fn two_projects_migrate_one_database_one_after_another() {
 }
 
 #[test]
-fn a_migration_that_fails_is_told_of_and_keeps_no_lock() {
+fn a_migration_that_fails_is_reported_and_keeps_no_lock() {
     let database = Postgres::start().unwrap();
     let mut container = Container::new(database.url(), "-- +goose Up\nSELECT wrong;\n");
     let failed = container.run("failed");

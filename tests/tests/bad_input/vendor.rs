@@ -11,7 +11,7 @@ fn status(status: u16, retry_after: RetryAfter) -> Effect {
 
 /// An answer that stays: the run ends and says who said what.
 #[test]
-fn refusals_are_told_in_the_vendors_words() {
+fn refusals_are_reported_with_the_vendors_message() {
     let scene = Scene::start();
     for (name, effect) in [
         ("vendor-401", Effect::status(401)),

@@ -151,7 +151,7 @@ fn rules_that_lock_the_operator_out_take_themselves_back() {
 }
 
 #[test]
-fn what_was_changed_by_hand_is_seen_and_mended() {
+fn what_was_changed_by_hand_is_seen_and_fixed() {
     let project = BoxedProject::up(1, 0, &prepared());
     let server = project.server(1);
     project.honey(&["apply", "--yes"]).done();

@@ -75,12 +75,12 @@ fn breaks(causes: &[Cause], again: bool) {
 }
 
 #[test]
-fn a_way_that_breaks_while_honey_works_is_told_and_resumed() {
+fn a_way_that_breaks_while_honey_works_is_reported_and_resumed() {
     breaks(&AT_ONCE, true);
 }
 
 /// Once is enough: each try waits as long as a slow network would need.
 #[test]
-fn a_host_that_falls_silent_while_honey_works_is_told_and_resumed() {
+fn a_host_that_falls_silent_while_honey_works_is_reported_and_resumed() {
     breaks(&[SILENT], false);
 }

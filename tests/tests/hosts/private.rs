@@ -62,7 +62,7 @@ fn servers_of_a_private_network_are_open_to_each_other_only_there() {
 }
 
 #[test]
-fn a_network_that_the_others_are_not_in_is_told_before_k3s_starts() {
+fn a_network_that_the_others_are_not_in_is_reported_before_k3s_starts() {
     let project = project(3, 0);
     let (first, second) = (project.server(1), project.server(2));
     listen(first, 6443);

@@ -205,7 +205,7 @@ fn an_api_that_restarts_in_the_middle_of_a_deploy_is_waited_for() {
 }
 
 #[test]
-fn a_registry_that_is_down_is_told_before_anything_is_made() {
+fn a_registry_that_is_down_is_reported_before_anything_is_made() {
     let scene = Scene::start();
     scene.lab().inject(FaultRule::new("gitea", Effect::status(503)).times(0));
     let refused = scene.honey(&["apply", "--yes"]).ends(1);

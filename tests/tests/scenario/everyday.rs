@@ -47,7 +47,7 @@ fn a_workload_is_restarted_and_scaled_and_a_singleton_is_never_two() {
 const KUBECTL: &str = "#!/bin/sh\necho \"$*\"\ncat \"$KUBECONFIG\" -\n";
 
 #[test]
-fn kubectl_gets_the_operators_words_and_input_as_they_are() {
+fn kubectl_gets_the_operators_arguments_and_input_as_they_are() {
     let scene = applied();
     scene.write("kubectl", KUBECTL);
     fs::set_permissions(scene.folder().join("kubectl"), fs::Permissions::from_mode(0o755)).unwrap();

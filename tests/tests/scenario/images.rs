@@ -307,7 +307,7 @@ fn an_image_whose_tag_has_moved_on_still_builds_a_standby_and_comes_back() {
 }
 
 #[test]
-fn a_standby_gets_ahead_only_in_so_many_words() {
+fn a_standby_gets_ahead_only_when_asked_to() {
     let scene = both();
     let old = images(&scene, "hetzner");
     scene.edit(&format!("{API}:latest"), &format!("{API}:1.5.0"));

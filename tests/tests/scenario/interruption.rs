@@ -99,7 +99,7 @@ fn a_journal_damaged_in_its_middle_is_not_guessed_at() {
 
 /// They are billed, whatever the configuration says by now.
 #[test]
-fn servers_that_a_given_up_run_had_ordered_go_with_their_instance() {
+fn servers_that_an_abandoned_run_had_ordered_go_with_their_instance() {
     let scene = Scene::start();
     scene
         .lab()

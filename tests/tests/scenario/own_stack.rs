@@ -331,7 +331,7 @@ fn a_route_of_an_earlier_traefik_is_refused_before_and_after_there_is_a_cluster(
 }
 
 #[test]
-fn what_the_cluster_would_refuse_is_told_by_the_plan() {
+fn what_the_cluster_would_refuse_is_reported_by_the_plan() {
     let scene = project(json!({ "source": "k8s", "namespace": "shop" }), &[("k8s/z.yaml", SETTINGS)]);
     scene.honey(&["apply", "--yes"]).done();
     let budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: { name: web }\n\

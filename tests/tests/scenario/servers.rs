@@ -272,7 +272,7 @@ fn a_release_that_does_not_start_stops_at_its_server_and_is_gone_on_with() {
 }
 
 #[test]
-fn a_node_takes_pods_again_where_its_upgrade_is_given_up() {
+fn a_node_takes_pods_again_where_its_upgrade_is_abandoned() {
     let scene = applied();
     scene.edit("v1.34.6+k3s1", "v1.34.7+k3s1");
     let second = machine(&scene, "node-2");
@@ -450,7 +450,7 @@ fn a_clock_from_another_time_is_refused_before_anything_is_built_on_it() {
 
 /// Of a cluster with one server nothing is left that could say it: the plan does, with a way out that works.
 #[test]
-fn a_machine_that_was_given_up_while_it_was_off_is_told_and_comes_back() {
+fn a_machine_that_was_abandoned_while_it_was_off_is_reported_and_comes_back() {
     let scene = Scene::start();
     scene.edit("servers = 3", "servers = 1");
     scene.honey(&["apply", "--yes"]).done();

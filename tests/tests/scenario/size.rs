@@ -153,7 +153,7 @@ fn a_machine_that_was_ordered_gets_a_larger_plan() {
 
 /// An order costs money: what a run that was abandoned had ordered is what the next one gets.
 #[test]
-fn an_order_is_not_placed_again_after_its_run_was_given_up() {
+fn an_order_is_not_placed_again_after_its_run_was_abandoned() {
     let scene = neutral(LARGE);
     let own =
         "\n[instances.backup]\nplugin = \"ovh\"\nmachine = { order = { accept_price = \"10.00 EUR\" } }\n";

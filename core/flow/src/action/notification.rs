@@ -191,7 +191,7 @@ mod tests {
     use super::{is_due, message};
 
     #[test]
-    fn people_are_told_what_has_changed_and_once_a_day_what_is_broken() {
+    fn people_are_notified_of_what_has_changed_and_once_a_day_what_is_broken() {
         let last = |result: &str| HistoryEntry {
             at_ms: 1_000_000,
             result: result.to_owned(),

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn ahead_in_so_many_words_keeps_the_configuration_and_warns() {
+    fn ahead_on_request_keeps_the_configuration_and_warns() {
         let state = state("a", &[deployment("api", &[("api", "r.io/api:1")])]);
         let mut objects = vec![rendered(deployment("api", &[("api", "r.io/api:2")]))];
         let leading = Running::new(&state, "a");

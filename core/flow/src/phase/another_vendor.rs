@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn no_database_is_left_behind_and_records_are_told() {
+    fn no_database_is_left_behind_and_records_are_reported() {
         let (mut desired, mut observed, mut state) =
             (Desired::default(), Observed::default(), State::empty("l"));
         let database = Address::of(&["shared", "database", "main"]);

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_vendor_would_refuse_stays_and_is_told_with_its_words() {
+    fn what_the_vendor_would_refuse_stays_and_is_reported_with_its_message() {
         let refused = json!({"not_in_place": "a disk is never made smaller"});
         let (desired, found) = planned("xs", &refused, &PlanOptions::default(), false);
         assert!(desired.resources.values().all(|one| one.desired["size"] == "s" && one.after.is_empty()));

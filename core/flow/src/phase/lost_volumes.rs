@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn volumes_that_start_empty_are_told_where_their_machine_is_made_anew() {
+    async fn volumes_that_start_empty_are_reported_where_their_machine_is_made_anew() {
         let shop = with_volume();
         let gone = || (Action::Create, Reason::Gone { id: "42".to_owned() });
         assert!(lost(&shop, "node-2", gone(), false).await.unwrap().ends_with(": shop/database"));

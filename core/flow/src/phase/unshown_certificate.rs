@@ -57,7 +57,7 @@ mod tests {
     use super::{check, shows};
 
     #[test]
-    fn a_stack_without_tls_is_told_before_an_apply_waits_for_it() {
+    fn a_stack_without_tls_is_reported_before_an_apply_waits_for_it() {
         let config: Config = serde_json::from_value(json!({
             "version": 1, "project": { "name": "shop" }, "tls": {},
         }))

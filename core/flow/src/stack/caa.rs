@@ -88,7 +88,7 @@ mod tests {
     use crate::Session;
 
     #[tokio::test]
-    async fn an_authority_that_may_not_sign_is_told_before_an_apply_waits_for_it() {
+    async fn an_authority_that_may_not_sign_is_reported_before_an_apply_waits_for_it() {
         let mut shop = Shop::new(1);
         let solver = json!({ "webhook": {} });
         let tls = json!({ "acme": { "email": "ops@shop.example", "dns01": solver } });

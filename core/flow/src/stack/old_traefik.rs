@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn routes_by_the_old_name_are_told_unless_the_stack_brings_their_kind() {
+    fn routes_by_the_old_name_are_reported_unless_the_stack_brings_their_kind() {
         let (old, new) = (route("traefik.containo.us/v1alpha1"), route("traefik.io/v1alpha1"));
         assert_eq!(undefined(&[&old, &new]), [&old]);
         let definition = json!({ "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_every_cluster_refuses_is_told_with_its_place() {
+    fn what_every_cluster_refuses_is_reported_with_its_place() {
         let job = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "migrate"},
             "spec": {"template": {"spec": {"containers": [{"name": "main", "image": "r.io/a"}]}}}});
         let found = refused(&[deployment("api", "r.io/a"), entry(job)], "v1.34.6+k3s1");

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_registry_that_the_cluster_serves_is_told_of_unless_there_is_a_mirror() {
+    fn a_registry_that_the_cluster_serves_is_reported_unless_there_is_a_mirror() {
         let none = json!([]);
         assert_eq!(reported("git.shop.example/shop/web:1", &none), 1, "a public name");
         assert_eq!(reported("git.elsewhere.example:5000/shop/web:1", &none), 1, "a name of the stack alone");

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_migration_that_gets_the_poolers_address_alone_is_told_of() {
+    fn a_migration_that_gets_the_poolers_address_alone_is_reported() {
         let summaries = summaries(&variable("URL"), "true", Action::Create);
         assert_eq!(summaries.len(), 1, "{summaries:?}");
         for word in ["Job/migrate", "`URL` of Secret/app", "`${shared.orders.host}`"] {

@@ -365,7 +365,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
     }
 
     #[test]
-    fn secrets_of_other_namespaces_are_told_with_these() {
+    fn secrets_of_other_namespaces_are_reported_with_these() {
         let manifests =
             [reader("web", "shop", "web"), reader("api", "shop", "api"), reader("job", "jobs", "job")];
         let found = proposal(&manifests.concat());

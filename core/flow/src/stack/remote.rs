@@ -150,7 +150,7 @@ mod tests {
     use super::{Location, Remote, archive, as_written};
 
     #[test]
-    fn sources_elsewhere_are_told_from_folders_and_read_with_their_digest() {
+    fn sources_elsewhere_are_distinguished_from_folders_and_read_with_their_digest() {
         let digest = format!("sha256:{}", "a".repeat(64));
         for local in ["k8s", "~/shop", "builtin:honeydue", "/srv/stack.yaml"] {
             assert_eq!(Remote::parse(local).unwrap(), None, "{local}");

@@ -52,7 +52,7 @@ async fn once_the_target_is_active_everything_can_still_be_moved_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_way_back_that_fails_is_told_as_that() {
+async fn a_way_back_that_fails_is_reported_as_that() {
     let shop = Shop::new(1);
     stopped_before_a_start_on(&shop, "south").await;
     shop.world.script.before("plugin names", "swap", ANY).fail(for_good());
@@ -83,7 +83,7 @@ async fn history(shop: &Shop) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_history_has_a_cutover_that_was_given_up() {
+async fn the_history_has_a_cutover_that_was_abandoned() {
     let shop = Shop::new(1);
     stopped_before_a_start_on(&shop, "south").await;
     let run = apply::abandon(&process(&shop.world, &shop.config)).await.unwrap();
@@ -202,7 +202,7 @@ async fn a_claim_that_comes_after_the_abort_is_refused() {
 
 /// It would leave a state in which nobody is active, and no run to go on with.
 #[tokio::test(start_paused = true)]
-async fn a_claim_that_comes_after_the_cutover_was_given_up_is_refused() {
+async fn a_claim_that_comes_after_the_cutover_was_abandoned_is_refused() {
     let (shop, _) = stopped_after(2).await;
     let mut read_before = shop.world.store.state();
     apply::abandon(&process(&shop.world, &shop.config)).await.unwrap();

@@ -90,7 +90,7 @@ async fn what_an_older_state_knows_by_another_id_is_found_by_its_marks() {
 
 /// It may cost money, and no record has it.
 #[tokio::test(start_paused = true)]
-async fn what_a_given_up_run_had_begun_goes_once_nothing_wants_it() {
+async fn what_an_abandoned_run_had_begun_goes_once_nothing_wants_it() {
     let (mut world, mut config) = things();
     let driver = world.driver("metal");
     driver.makes_in_two_steps();

@@ -118,7 +118,7 @@ async fn names_that_honey_does_not_have_are_left_to_the_operator_with_their_addr
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_target_without_ipv6_is_told_as_that() {
+async fn a_target_without_ipv6_is_reported_as_that() {
     let mut shop = Shop::new(1);
     shop.config.dns.as_mut().unwrap().ipv6 = true;
     let (_, score) = cutover::prepare(&process(&shop.world, &shop.config), "south").await.unwrap();
@@ -402,7 +402,7 @@ async fn a_worker_that_does_not_come_up_on_the_target_keeps_nobody_from_deployin
 
 /// Nobody is active, and no apply may start the worker.
 #[tokio::test(start_paused = true)]
-async fn a_cutover_that_is_under_way_is_not_given_up() {
+async fn a_cutover_that_is_under_way_is_not_abandoned() {
     let shop = Shop::new(1);
     shop.world.script.before("plugin names", "swap", ANY).kill();
     assert!(shop.world.script.process(cut_over(&shop)).await.is_none());

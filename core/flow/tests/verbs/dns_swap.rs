@@ -57,7 +57,7 @@ async fn a_fence_that_a_failover_left_open_is_raised_also_where_no_name_has_to_m
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_failover_gave_up_gets_no_names() {
+async fn what_a_failover_abandoned_gets_no_names() {
     let shop = Shop::new(1);
     source_is_cut_off(&shop);
     fail_over(&shop).await.unwrap();
@@ -72,7 +72,7 @@ async fn an_instance_that_nobody_knows_gets_no_names() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_that_does_not_move_with_the_names_is_told() {
+async fn a_record_that_does_not_move_with_the_names_is_reported() {
     let shop = Shop::new(1);
     let session = process(&shop.world, &shop.config);
     assert!(dns_swap::prepare(&session, "south").await.unwrap().unmanaged.is_empty());

@@ -134,7 +134,7 @@ async fn names_that_are_gone_are_made_by_the_failover() {
 
 /// Names decide who is reached, never who runs.
 #[tokio::test(start_paused = true)]
-async fn a_name_whose_place_is_taken_is_told_before_a_failover_and_the_others_move() {
+async fn a_name_whose_place_is_taken_is_reported_before_a_failover_and_the_others_move() {
     let mut shop = Shop::new(1);
     shop.config.dns.as_mut().unwrap().names.push("api".to_owned());
     shop.names.set_name("www.shop.example", &[]);
@@ -184,7 +184,7 @@ pub(crate) fn with_start_fence(shop: &Shop) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_was_given_up_for_dead_hears_of_it_when_it_is_switched_on() {
+async fn a_cluster_that_was_declared_dead_hears_of_it_when_it_is_switched_on() {
     let shop = Shop::new(1);
     with_start_fence(&shop);
     source_is_cut_off(&shop);

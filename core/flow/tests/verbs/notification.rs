@@ -51,7 +51,7 @@ async fn a_message_is_sent_once_and_where_it_did_not_arrive_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn people_are_told_of_a_standby_that_cannot_be_checked() {
+async fn people_are_notified_of_a_standby_that_cannot_be_checked() {
     let shop = shop();
     let mut state = shop.world.store.state();
     state.resources.remove(&Address::of(&["south", "kube", "shop", "Deployment", "worker"]));
@@ -77,7 +77,7 @@ async fn a_cutover_alarms_people_only_where_nobody_is_at_work_on_it() {
 }
 
 #[test]
-fn without_a_webhook_nobody_could_be_told() {
+fn without_a_webhook_nobody_could_be_notified() {
     let shop = Shop::new(1);
     assert_eq!(code(webhook(&process(&shop.world, &shop.config))), "HNY0105");
 }

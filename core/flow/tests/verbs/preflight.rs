@@ -136,7 +136,7 @@ async fn a_vendor_that_is_down_keeps_nobody_from_a_cutover_who_wants_it_all_the_
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_target_from_another_time_is_refused_and_a_silent_machine_is_told() {
+async fn a_target_from_another_time_is_refused_and_a_silent_machine_is_reported() {
     let shop = Shop::new(1);
     shop.host("south", 1).answers(false);
     let silent = score(&shop).await;
@@ -232,7 +232,7 @@ async fn a_target_without_a_secret_that_the_worker_starts_with_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_image_that_no_node_of_the_target_has_is_told_with_how_to_pull_it() {
+async fn an_image_that_no_node_of_the_target_has_is_reported_with_how_to_pull_it() {
     let shop = Shop::new(1);
     change_pods(&shop, "worker", "image", &json!("registry.example/worker:1"));
     let names = |images: &[&str]| {
@@ -260,7 +260,7 @@ async fn a_target_whose_etcd_is_in_trouble_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_record_of_another_type_that_leads_elsewhere_is_told() {
+async fn a_record_of_another_type_that_leads_elsewhere_is_reported() {
     let shop = Shop::new(1);
     assert_eq!(warning(&score(&shop).await, "HNY0192"), None);
     shop.names.set_record("www.shop.example", "AAAA", &["2001:db8::9"]);

@@ -96,7 +96,7 @@ async fn line(shop: &Shop, subject: &str) -> Check {
 }
 
 #[tokio::test(start_paused = true)]
-async fn it_is_told_who_switches_a_dead_instance_off() {
+async fn it_is_reported_who_switches_a_dead_instance_off() {
     let mut shop = Shop::new(1);
     let subject = "the active instance dies";
     let by_vendor = line(&shop, subject).await;
@@ -109,7 +109,7 @@ async fn it_is_told_who_switches_a_dead_instance_off() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn it_is_told_whether_machines_that_come_back_ask_first() {
+async fn it_is_reported_whether_machines_that_come_back_ask_first() {
     let shop = Shop::new(1);
     let subject = "its machines are switched on again";
     let open = line(&shop, subject).await;
@@ -136,7 +136,7 @@ async fn it_is_told_whether_machines_that_come_back_ask_first() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn it_is_told_whether_somebody_else_could_finish_a_cutover() {
+async fn it_is_reported_whether_somebody_else_could_finish_a_cutover() {
     let mut shop = Shop::new(1);
     let alone = line(&shop, "this computer dies").await;
     assert_eq!((alone.outcome, alone.code.as_ref().map(Code::as_str)), (Outcome::Warning, Some("HNY0719")));

@@ -283,7 +283,7 @@ async fn a_secret_of_the_manifests_comes_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_secret_whose_value_is_gone_is_told_before_anything_happens() {
+async fn a_secret_whose_value_is_gone_is_reported_before_anything_happens() {
     let shop = shop().await;
     // What an apply wrote differs in nothing but the secret.
     roll_back(&shop, Some(1)).await.unwrap();

@@ -71,7 +71,7 @@ async fn a_class_of_another_cluster_is_said_until_there_is_one_or_a_volume_of_it
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_release_that_cannot_guard_the_singletons_is_told() {
+async fn a_release_that_cannot_guard_the_singletons_is_reported() {
     let mut stack = SecretStack::new(generated()).await;
     assert!(found(&stack, "HNY0883").await.is_empty());
     stack.shop.config.cluster.k3s.version = "v1.29.9+k3s1".to_owned();
@@ -80,7 +80,7 @@ async fn a_release_that_cannot_guard_the_singletons_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_kind_that_nobody_defines_is_told_before_an_apply_waits_for_it() {
+async fn a_kind_that_nobody_defines_is_reported_before_an_apply_waits_for_it() {
     let stack = SecretStack::new(generated()).await;
     let monitor =
         "apiVersion: monitoring.coreos.com/v1\nkind: ServiceMonitor\nmetadata: { name: web }\nspec: {}\n";

@@ -100,7 +100,7 @@ async fn nothing_returns_for_a_page_that_the_source_may_have_answered() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_the_source_is_not_fit_any_more_production_stays_and_somebody_is_told() {
+async fn where_the_source_is_not_fit_any_more_production_stays_and_somebody_is_notified() {
     let shop = watched_shop();
     let moved = cut_over(&shop).await.unwrap();
     answer(&shop, PAGE, 503, "");

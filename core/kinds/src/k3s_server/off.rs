@@ -89,7 +89,7 @@ mod tests {
     use super::OffNode;
 
     #[tokio::test(start_paused = true)]
-    async fn a_server_is_not_kept_from_starting_by_looks_whether_it_has() {
+    async fn a_server_is_not_kept_from_starting_by_checks_whether_it_has() {
         let world = World::default();
         let host = world.hosts.add("192.0.2.1", Facts::default());
         let machine = json!({ "ipv4": "192.0.2.1" });

@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_configuration_that_was_left_behind_is_told_from_a_cluster() {
+    fn a_configuration_that_was_left_behind_is_distinguished_from_a_cluster() {
         let owner = |role: &str| {
             let mut facts = Facts::default();
             facts.k3s.role = role.to_owned();

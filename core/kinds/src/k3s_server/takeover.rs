@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn another_release_and_the_way_into_etcd_are_told_and_make_no_new_cluster() {
+    async fn another_release_and_the_way_into_etcd_are_reported_and_make_no_new_cluster() {
         let (world, mut facts) = (World::default(), Facts::default());
         facts.k3s.role = "server".to_owned();
         facts.k3s.version = "v1.33.4+k3s1".to_owned();

@@ -304,7 +304,7 @@ fn other_kinds_by_their_conditions() {
 }
 
 #[test]
-fn remote_words_are_escaped() {
+fn remote_messages_are_escaped() {
     let object = json!({"apiVersion": "batch/v1", "kind": "Job", "status": {"conditions": [{"type": "Failed", "status": "True", "message": "\u{1b}[31mred"}]}});
     assert!(!answer(&object).1.contains('\u{1b}'));
 }

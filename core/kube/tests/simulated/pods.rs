@@ -140,7 +140,7 @@ async fn a_deployment_whose_selector_finds_more_has_no_pods_of_another() {
 }
 
 #[tokio::test]
-async fn a_pod_that_several_budgets_cover_is_told_with_what_to_do() {
+async fn a_pod_that_several_budgets_cover_is_reported_with_what_to_do() {
     let lab = rehearse().await;
     lab.apply(&account("api")).await.unwrap();
     lab.apply(&deployment("api", 1)).await.unwrap();

@@ -69,7 +69,7 @@ async fn a_machine_that_its_vendor_would_keep_keeps_its_node() {
 
 /// As k3s' own storage has them: another machine of the same name would begin with an empty database.
 #[tokio::test(start_paused = true)]
-async fn the_files_of_a_volume_are_given_up_by_name_alone() {
+async fn the_files_of_a_volume_are_discarded_by_name_alone() {
     let shop = Shop::new(3);
     let north = shop.cluster("north");
     let mut node = north.object(&named("Node", "node-2")).unwrap();

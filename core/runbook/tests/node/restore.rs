@@ -50,7 +50,7 @@ async fn a_snapshot_that_is_damaged_makes_room_for_another_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_dies_during_a_restore_can_be_given_up() {
+async fn a_server_that_dies_during_a_restore_can_be_abandoned() {
     let shop = Shop::new(3);
     shop.world.script.after("host 192.0.2.11", "run", "etcd-restore").always().fail(for_good());
     let snapshot = save(&process(&shop), "north", "kept", None).await.unwrap().snapshot.name;

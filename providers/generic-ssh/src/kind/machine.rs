@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_tells_addresses_apart() {
+    fn a_read_tells_addresses_apart() {
         let host = MockHost::new("", "honeydue-box", "box/machine/one");
         testing::configure::<GenericSsh>(json!({})).expect("configures");
         host.facts(

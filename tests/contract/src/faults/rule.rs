@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_outcomes_are_told() {
+    fn wrong_outcomes_are_reported() {
         let transient = Fault::new(FaultClass::Transient, honey_model::Code::read("x::500"), "no");
         assert_eq!(judge(&met(Column::ServerError, None)), Ok(Outcome::Retry));
         assert!(judge(&met(Column::ServerError, Some(&transient))).is_err(), "a read is asked again");

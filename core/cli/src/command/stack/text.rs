@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_told_as_their_zone_has_them() {
+    fn names_are_reported_as_their_zone_has_them() {
         let lines = |hosts: &str| {
             let hosts: Vec<String> = hosts.split_whitespace().map(str::to_owned).collect();
             let table = dns(&hosts);

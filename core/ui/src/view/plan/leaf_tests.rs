@@ -286,7 +286,7 @@ fn one_argument_in_the_middle_is_one_line() {
 }
 
 #[test]
-fn what_differs_behind_a_mask_is_told_by_its_place() {
+fn what_differs_behind_a_mask_is_reported_by_its_place() {
     let value = json!({"env": [{"name": "A", "value": "x"}, {"name": "TOKEN", "value": MASK}]});
     assert_eq!(rendered(value.clone(), value), [r#"object.env.TOKEN.value "****" "****""#]);
     assert_eq!(rendered(json!(MASK), json!(MASK)), [r#"object "****" "****""#]);

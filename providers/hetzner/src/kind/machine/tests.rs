@@ -372,7 +372,7 @@ fn a_delete_waits_out_a_lock_and_counts_gone_as_done() {
 }
 
 #[test]
-fn refusals_keep_the_vendors_words_and_failed_actions_are_faults() {
+fn refusals_keep_the_vendors_message_and_failed_actions_are_faults() {
     let host = host();
     expect_first_observation(&host);
     host.expect("POST", "/servers").reply_raw(

@@ -220,7 +220,7 @@ fn a_refusal_for_want_of_room_names_what_there_is() {
 }
 
 #[test]
-fn a_full_placement_group_is_told_as_that() {
+fn a_full_placement_group_is_reported_as_that() {
     let host = host();
     let mut wanted = desired();
     wanted["placement_group"] = json!("5");
