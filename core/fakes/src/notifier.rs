@@ -1,4 +1,4 @@
-//! People who are notified something.
+//! People who are notified.
 
 use std::sync::{Arc, Mutex};
 

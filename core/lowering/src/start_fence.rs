@@ -1,5 +1,5 @@
 //! The start fence: one name for each instance that says whether its cluster may start. Its machines ask before k3s
-//! does, and singletons with a lease ([`honey_lease`]) as long as they work. A cluster that a failover abandoned for dead
+//! does, and singletons with a lease ([`honey_lease`]) as long as they work. A cluster that a failover declared dead
 //! believes to be the active one; it hears otherwise from outside.
 //!
 //! The records stand for every name below it: each question can be for a name that no resolver has an old answer for. They

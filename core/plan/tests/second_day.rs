@@ -9,7 +9,7 @@ use honey_plan::{Action, Purpose, Reason};
 use serde_json::{Value, json};
 use support::{World, actions, address, desired, options, plan, plan_with, resource};
 
-/// `whole` of the tests' schema is returned back whole by its driver.
+/// `whole` of the tests' schema is returned whole by its driver.
 fn changed(found: Value, wanted: Value) -> Vec<(String, Option<Value>, Option<Value>)> {
     let (mut world, mut state) = (World::default(), State::empty("l"));
     let first = plan(&desired([resource("w/a", wanted.clone())]), &world, &state).unwrap();

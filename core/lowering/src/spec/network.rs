@@ -10,7 +10,7 @@ pub const NETWORK: &str = "network";
 pub struct Network {
     /// Unique at the vendor.
     pub name: String,
-    /// Where it has to reach to, in the vendor's message; none lets the vendor choose.
+    /// Where it has to reach to, by the vendor's own name; none lets the vendor choose.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// All of them, where there are several: whether one network reaches to each is the plugin's to say.
