@@ -258,7 +258,8 @@ impl Ledger {
 
     fn illegal(&self, what: &str) -> Fault {
         let message = format!("record {} of the journal speaks of {what}", self.read);
-        Fault::new(FaultClass::Malformed, codes::JOURNAL_IMPOSSIBLE, message)
-            .with_help("`honey apply --abandon` sets it aside; the next plan finds what exists by its marks")
+        Fault::new(FaultClass::Malformed, codes::JOURNAL_IMPOSSIBLE, message).with_help(
+            "`honey apply --abandon` sets it aside; the next plan finds what exists by its ownership labels",
+        )
     }
 }

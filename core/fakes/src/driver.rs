@@ -115,7 +115,7 @@ impl FakeDriver {
         lock(&self.objects).in_two_steps = true;
     }
 
-    /// From now on it finds an object by its id where that is given, and by its marks only where it is not.
+    /// From now on it finds an object by its id where that is given, and by its ownership labels only where it is not.
     pub fn finds_by_id(&self) {
         lock(&self.objects).by_id = true;
     }

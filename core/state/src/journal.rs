@@ -182,8 +182,9 @@ pub(crate) struct Damage {
 impl Damage {
     fn fault(&self, path: &Path) -> Fault {
         let message = format!("record {} of the journal {} is damaged", self.record, path.display());
-        Fault::new(FaultClass::Malformed, codes::JOURNAL_DAMAGED, message)
-            .with_help("`honey apply --abandon` sets it aside; the next plan finds what exists by its marks")
+        Fault::new(FaultClass::Malformed, codes::JOURNAL_DAMAGED, message).with_help(
+            "`honey apply --abandon` sets it aside; the next plan finds what exists by its ownership labels",
+        )
     }
 }
 

@@ -121,7 +121,7 @@ impl Runs for SharedRuns {
         let unusable = |number: usize, how: &str| {
             let text = format!("part {number} of the run `{run}` in {} is {how}", self.shown);
             Fault::new(FaultClass::Malformed, codes::JOURNAL_DAMAGED, text).with_help(
-                "`honey apply --abandon` sets it aside; the next plan finds what exists by its marks",
+                "`honey apply --abandon` sets it aside; the next plan finds what exists by its ownership labels",
             )
         };
         // The store lost what it said was written. Whoever went on would find the next part taken.

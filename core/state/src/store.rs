@@ -260,12 +260,12 @@ impl Store {
             ),
             (Some(place), None) => format!("the last good version is {place}: copy it over state.json"),
             (None, Some(folder)) => format!(
-                "there is no earlier version: `mv {} {}` sets it aside, and the next plan finds what exists by its marks",
+                "there is no earlier version: `mv {} {}` sets it aside, and the next plan finds what exists by its ownership labels",
                 here(folder, "state.json"),
                 here(folder, "state.damaged")
             ),
             (None, None) => {
-                "there is no earlier version: set it aside, and the next plan finds what exists by its marks"
+                "there is no earlier version: set it aside, and the next plan finds what exists by its ownership labels"
                     .to_owned()
             }
         };

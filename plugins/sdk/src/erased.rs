@@ -157,6 +157,6 @@ fn nothing_to_adopt(kind: &str) -> Fault {
 }
 
 fn foreign(kind: &str, id: &str) -> Fault {
-    Fault::conflict("plugin::foreign", format!("{kind} `{id}` carries the marks of another owner"))
-        .with_help("remove its marks at the vendor if nobody manages it any more")
+    Fault::conflict("plugin::foreign", format!("{kind} `{id}` carries the ownership labels of another owner"))
+        .with_help("remove its ownership labels at the vendor if nobody manages it any more")
 }

@@ -124,7 +124,11 @@ impl Api {
         if ours.len() > 1 {
             return Err(Fault::conflict(
                 "hetzner::marks-twice",
-                format!("{} objects below {} carry the marks of this one resource", ours.len(), among.path),
+                format!(
+                    "{} objects below {} carry the ownership labels of this one resource",
+                    ours.len(),
+                    among.path
+                ),
             )
             .with_help("delete all but one at the vendor, or take the honey-address label off the others"));
         }

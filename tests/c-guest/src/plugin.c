@@ -330,7 +330,7 @@ static bool apply(context ctx, exports_honey_plugin_lifecycle_apply_request_t *r
         if (!find(ctx, id, to.name, &there, &found, err)) return false;
         if (!there) return fail(err, "not-found", "nothing-to-adopt", "there is no such item");
         if (whose(ctx, found.note) == EXPORTS_HONEY_PLUGIN_LIFECYCLE_OWNERSHIP_FOREIGN)
-            return fail(err, "conflict", "foreign", "the item carries the marks of another owner");
+            return fail(err, "conflict", "foreign", "the item carries the ownership labels of another owner");
         well = change(ctx, id_of(&found), &to, &found, err);
         break;
     case EXPORTS_HONEY_PLUGIN_LIFECYCLE_ACTION_UPDATE:

@@ -52,7 +52,7 @@ fn passing_faults_are_waited_out() {
     }
     let applied = scene.honey(&["apply", "--yes"]);
     if applied.code == 4 {
-        // What is not safe to repeat by itself is looked up by its marks on resume.
+        // What is not safe to repeat by itself is looked up by its ownership labels on resume.
         scene.honey(&["apply", "--resume"]).done();
     } else {
         applied.done();

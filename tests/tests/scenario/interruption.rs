@@ -92,7 +92,7 @@ fn a_journal_damaged_in_its_middle_is_not_guessed_at() {
     assert_eq!(
         scene.lab().call_log().created("hetzner", "server"),
         3,
-        "what was made before is found by its marks"
+        "what was made before is found by its ownership labels"
     );
     scene.call_log_is_clean();
 }

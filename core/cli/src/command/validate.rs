@@ -26,7 +26,7 @@ use crate::{
 
 /// Check the configuration. Asks nobody and needs no token.
 ///
-/// Finds everything that can be known without a network: keys, types and names, settings in the words of
+/// Finds everything that can be known without a network: keys, types and names, settings by the rules of
 /// the plugins, what plugins are granted, the files of the stack, references and the order that follows from
 /// them, for every instance. Works in CI. `honey plan` also looks at what exists.
 #[derive(Args)]

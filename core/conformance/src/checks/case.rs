@@ -104,7 +104,7 @@ impl Case<'_> {
     pub(crate) fn unlike(&self, desired: &Value, found: Option<&Found>) -> Option<String> {
         let Some(found) = found else { return Some("there is no object".to_owned()) };
         if found.ownership != Ownership::Ours {
-            return Some(format!("the object `{}` does not carry our marks", found.id));
+            return Some(format!("the object `{}` does not carry our ownership labels", found.id));
         }
         differences(&self.schema, desired, found).first().map(|change| {
             let show = |value: &Option<Value>| value.as_ref().map_or("nothing".to_owned(), short);

@@ -47,7 +47,7 @@ impl Ending {
     pub fn describe(&self) -> String {
         match self.damaged {
             true => format!(
-                "nobody can go on from its journal: `{}` sets it aside, and the next plan finds what exists by its marks",
+                "nobody can go on from its journal: `{}` sets it aside, and the next plan finds what exists by its ownership labels",
                 self.command
             ),
             false if self.can_be_abandoned => {
@@ -133,7 +133,7 @@ pub(crate) async fn refuse(store: &dyn StateStore) -> Result<(), FlowError> {
 
 /// Sets an unfinished run aside, under a held lock. What the journal of an apply says was done goes into
 /// the state first, so that nothing it made or began to make is forgotten, and the nodes that it had cordoned take pods again.
-/// Nothing of a damaged journal is believed: the next plan finds what exists by its marks. The history says `why`.
+/// Nothing of a damaged journal is believed: the next plan finds what exists by its ownership labels. The history says `why`.
 ///
 /// # Errors
 /// Where the journal cannot be read or the state not be written.

@@ -129,7 +129,7 @@ pub(crate) async fn successor(
     gone: &Server,
 ) -> Result<Option<Server>, FlowError> {
     let (address, mut state) = (gone.machine_address(instance), session.state().await?);
-    // Without a record it is looked for by its marks.
+    // Without a record it is looked for by its ownership labels.
     state.resources.remove(&address);
     let mut desired = crate::phase::lowered::without_stack(session, instance)?;
     desired.resources.retain(|wanted, _| *wanted == address);

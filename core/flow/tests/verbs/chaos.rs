@@ -122,7 +122,7 @@ async fn disturbed(shop: &Shop, dice: &mut Dice) {
     }
 }
 
-/// Somebody clones the repository and applies it. No state says who is active; what exists is found by its marks.
+/// Somebody clones the repository and applies it. No state says who is active; what exists is found by its ownership labels.
 async fn newcomer(shop: &Shop, beginning: &State) {
     let store = FakeStore::default();
     store.set_state(State { active: Active::Nobody, ..beginning.clone() });

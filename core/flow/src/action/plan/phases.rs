@@ -267,7 +267,7 @@ fn without<'a>(state: &'a State, kept: &BTreeSet<Address>) -> Cow<'a, State> {
 }
 
 /// The state with what a run that was abandoned had begun to make, at a vendor or in the cluster, and nobody wants any more: like
-/// any other orphan it is looked at and deleted. What is wanted is found by its marks or its name, or gone on with.
+/// any other orphan it is looked at and deleted. What is wanted is found by its ownership labels or its name, or gone on with.
 fn with_begun<'a>(state: Cow<'a, State>, instance: &str, desired: &Desired) -> Cow<'a, State> {
     let at_vendors = state.begun_records().filter(|(_, record)| record.driver != DRIVER);
     let all = at_vendors.chain(abandoned::records(&state, instance));
