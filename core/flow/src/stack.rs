@@ -20,7 +20,7 @@ mod own;
 mod own_images;
 pub(crate) mod own_registry;
 mod place;
-pub(crate) mod pooled;
+mod pooled;
 pub mod proposal;
 mod remote;
 mod rendering;

@@ -91,7 +91,7 @@ pub(crate) async fn plan_as(
         epoch::obstacles(session, &state, active, instance, &plan.operations),
         sessions::check(session, instance, &desired, &plan.operations),
     );
-    let warnings = refuse(obstacles)?.into_iter().chain(pooled);
+    let warnings = refuse(obstacles)?.into_iter().chain(refuse(pooled)?);
     let behind =
         options.only.is_none().then(|| behind(&state, active, instance, &desired)).into_iter().flatten();
     let is_whole = options.only.is_none() && options.revision.is_none();
@@ -198,7 +198,7 @@ async fn compare(
         decide(session, instance, Purpose::Apply, options, part, &desired, &observed, &known, diagnostics)?;
     Box::pin(phases.check_operations(&plan, &desired, &live)).await?;
     Box::pin(phases.explain(&mut plan, &desired, &observed)).await;
-    phases.annotate(&mut plan, &desired);
+    phases.annotate(&mut plan);
     let plan = phases.with_inputs(plan, sizes, digest).await;
     Ok((plan, desired, observed))
 }

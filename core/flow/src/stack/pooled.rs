@@ -1,36 +1,27 @@
-//! Migrations that would reach their database through a pooler which keeps no session: their tools need one. Which
-//! addresses are such, the schema of the plugin that made the database says. Pure.
+//! Migrations that would reach their database through a pooler which keeps no session: their tools need one. Which addresses
+//! a migration gets, what the schema of the plugin that made a database says of them, and what follows. Pure.
 
 use honey_lowering::keys_used_by_pods;
 use honey_model::{
-    Address, Desired, Diagnostic, codes,
-    revision::is_job,
-    text::visible,
-    value::{Reference, visit_references},
+    Address, Desired, Diagnostic, Severity, codes, revision::is_job, text::visible, value::visit_references,
 };
 use honey_plan::{Action, Operation, Schemas};
 use honey_rules::active_only;
 use serde_json::Value;
 
-/// An address of a database that a Job gets.
-struct Endpoint {
-    /// Where it gets it: `` `DATABASE_URL` of Secret/app ``
-    place: String,
-    output: Reference,
-    keeps_session: bool,
-}
+/// How addresses of `PostgreSQL` begin.
+const SCHEME: &str = "postgres";
+/// The place of what stands in a Job itself.
+const MANIFEST: &str = "its manifest";
 
-/// A warning for each migration that these operations run through such a pooler. Says nothing of one that gets the direct
-/// address too.
-pub(crate) fn check(
-    schemas: Schemas<'_>,
-    instance: &str,
-    desired: &Desired,
-    operations: &[Operation],
-) -> Vec<Diagnostic> {
-    migrations(operations)
-        .filter_map(|job| finding(schemas, desired, job, endpoints(schemas, instance, desired, job)))
-        .collect()
+/// An address of a database that a Job gets, by where it gets it: `` `DATABASE_URL` of Secret/app ``
+pub(super) enum Endpoint {
+    /// It keeps sessions.
+    Direct,
+    /// It keeps none, as its plugin says or its server has shown; `direct` is the other one, where that is known.
+    Pooler { place: String, direct: Option<String> },
+    /// Nobody could tell.
+    Unknown { place: String },
 }
 
 /// The migrations that these operations run.
@@ -40,68 +31,123 @@ pub(super) fn migrations(operations: &[Operation]) -> impl Iterator<Item = &Valu
     objects.filter(|object| is_job(object) && active_only::is_marked(object))
 }
 
-fn finding(
-    schemas: Schemas<'_>,
-    desired: &Desired,
-    job: &Value,
-    endpoints: Vec<Endpoint>,
-) -> Option<Diagnostic> {
-    if endpoints.iter().any(|one| one.keeps_session) {
-        return None;
+/// What is said of a migration that gets these addresses. Nothing where one is direct: it takes the one that it needs. An
+/// error where all are poolers, and `is_whole`: no address can have been overlooked.
+pub(super) fn finding(job: &Value, endpoints: Vec<Endpoint>, is_whole: bool) -> Option<Diagnostic> {
+    let (mut pooler, mut unknown) = (None, None);
+    for endpoint in endpoints {
+        match endpoint {
+            Endpoint::Direct => return None,
+            Endpoint::Pooler { place, direct } => pooler = pooler.or(Some((place, direct))),
+            Endpoint::Unknown { place } => unknown = unknown.or(Some(place)),
+        }
     }
-    let Endpoint { place, output, .. } = endpoints.into_iter().next()?;
-    let database = desired.resources.get(&output.address)?;
-    let schema = schemas(&database.driver, &database.kind)?;
-    let outputs = schema.outputs["properties"].as_object().into_iter().flatten();
-    let direct = outputs.map(|(name, _)| name).find(|name| schema.keeps_session(name) == Some(true));
-    let direct = direct.map(|direct| format!(", `${{shared.{}.{direct}}}`", output.address.name()));
-    Some(warning(job, &place, &direct.unwrap_or_default()))
+    let name = visible(job["metadata"]["name"].as_str().unwrap_or("?"), 100);
+    let Some((place, direct)) = pooler else {
+        let place = unknown.filter(|_| is_whole)?;
+        let text = format!(
+            "not checked whether Job/{name} migrates through a connection pooler: no database could be asked by {place}"
+        );
+        let help = "see to it yourself that it gets the direct address; `honey explain HNY0654` says why";
+        return Some(
+            Diagnostic::new(Severity::Note, codes::CHECK_NOT_MADE, text).with_help(help).at("stack"),
+        );
+    };
+    let text = format!("Job/{name} gets its database's address from {place}: a pooler that keeps no session");
+    let finding = match unknown {
+        None if is_whole => Diagnostic::error(codes::MIGRATION_THROUGH_POOLER, text),
+        None => Diagnostic::warning(codes::MIGRATION_THROUGH_POOLER, text),
+        Some(other) => Diagnostic::warning(
+            codes::MIGRATION_THROUGH_POOLER,
+            format!("{text}; whether {other} has the direct one was not checked"),
+        ),
+    };
+    let direct = direct.map(|direct| format!(", `{direct}`")).unwrap_or_default();
+    let help = format!(
+        "give it the direct address{direct}; where its tool needs no session: `acknowledge = [\"HNY0654\"]` under [diagnostics]"
+    );
+    Some(finding.with_help(help).at("stack"))
 }
 
-/// About a Job that gets a pooler's address from a place; `direct` is the other one, where it is known.
-pub(super) fn warning(job: &Value, place: &str, direct: &str) -> Diagnostic {
-    let name = visible(job["metadata"]["name"].as_str().unwrap_or("?"), 100);
-    let text = format!("Job/{name} gets its database's address from {place}: a pooler that keeps no session");
-    Diagnostic::warning(codes::MIGRATION_THROUGH_POOLER, text)
-        .with_help(format!("give it the direct address{direct}"))
-        .at("stack")
+/// Whether a text is an address of `PostgreSQL`, and not just the name of its usual account.
+pub(super) fn is_address(text: &str) -> bool {
+    text.split_once("://").is_some_and(|(scheme, _)| scheme.starts_with(SCHEME))
+}
+
+/// What a Job is started with.
+pub(super) struct Given<'a> {
+    /// What is judged without asking anybody.
+    pub(super) endpoints: Vec<Endpoint>,
+    /// The other values of its Secrets and `ConfigMap`s, each with its place.
+    pub(super) others: Vec<(String, &'a Value)>,
 }
 
 /// What stands in the Job itself, and in the Secrets and `ConfigMap`s that it is started with.
-fn endpoints(schemas: Schemas<'_>, instance: &str, desired: &Desired, job: &Value) -> Vec<Endpoint> {
-    let mut found = Vec::new();
-    let mut collect = |place: &str, value: &Value| {
-        visit_references(value, &mut |output| {
-            let database = desired.resources.get(&output.address);
-            let schema = database.and_then(|one| schemas(&one.driver, &one.kind));
-            let name = output.pointer.trim_start_matches('/');
-            if let Some(keeps_session) = schema.and_then(|schema| schema.keeps_session(name)) {
-                found.push(Endpoint { place: place.to_owned(), output, keeps_session });
-            }
-        });
-    };
-    collect("its manifest", job);
-    for (place, value) in given(instance, desired, job) {
-        collect(&place, value);
+pub(super) fn given<'a>(
+    schemas: Schemas<'_>,
+    instance: &str,
+    desired: &'a Desired,
+    job: &Value,
+) -> Given<'a> {
+    let (mut endpoints, mut others) = (of_plugins(schemas, desired, MANIFEST, job), Vec::new());
+    if spells_out_address(&job["spec"]) {
+        endpoints.push(Endpoint::Unknown { place: MANIFEST.to_owned() });
     }
-    found
-}
-
-/// The values of Secrets and `ConfigMap`s that a Job is started with, each with its place: `` `DATABASE_URL` of Secret/app ``
-pub(super) fn given<'a>(instance: &str, desired: &'a Desired, job: &Value) -> Vec<(String, &'a Value)> {
-    let mut found = Vec::new();
     let namespace = job["metadata"]["namespace"].as_str().unwrap_or_default();
     for (source, keys) in keys_used_by_pods(job) {
         let made = Address::new(&format!("{instance}/kube/{namespace}/{source}")).ok();
-        let Some(made) = made.and_then(|address| desired.resources.get(&address)) else { continue };
+        let Some(made) = made.and_then(|address| desired.resources.get(&address)) else {
+            // Somebody else makes it, an operator of the database perhaps.
+            if source.starts_with("Secret/") {
+                endpoints.push(Endpoint::Unknown { place: visible(&source, 200) });
+            }
+            continue;
+        };
         let data = made.desired.get("data").or_else(|| made.desired.pointer("/object/data"));
         for (key, value) in data.and_then(Value::as_object).into_iter().flatten() {
-            if keys.as_ref().is_none_or(|keys| keys.contains(key)) {
-                found.push((format!("`{}` of {}", visible(key, 100), visible(&source, 200)), value));
+            if keys.as_ref().is_some_and(|keys| !keys.contains(key)) {
+                continue;
             }
+            let place = format!("`{}` of {}", visible(key, 100), visible(&source, 200));
+            let told = of_plugins(schemas, desired, &place, value);
+            if told.is_empty() {
+                others.push((place, value));
+            }
+            endpoints.extend(told);
         }
     }
+    Given { endpoints, others }
+}
+
+/// The addresses in a value that are outputs of a plugin's database.
+fn of_plugins(schemas: Schemas<'_>, desired: &Desired, place: &str, value: &Value) -> Vec<Endpoint> {
+    let mut found = Vec::new();
+    visit_references(value, &mut |output| {
+        let database = desired.resources.get(&output.address);
+        let Some(schema) = database.and_then(|one| schemas(&one.driver, &one.kind)) else { return };
+        match schema.keeps_session(output.pointer.trim_start_matches('/')) {
+            Some(true) => found.push(Endpoint::Direct),
+            Some(false) => {
+                let outputs = schema.outputs["properties"].as_object().into_iter().flatten();
+                let direct =
+                    outputs.map(|(name, _)| name).find(|name| schema.keeps_session(name) == Some(true));
+                let direct = direct.map(|direct| format!("${{shared.{}.{direct}}}", output.address.name()));
+                found.push(Endpoint::Pooler { place: place.to_owned(), direct });
+            }
+            None => {}
+        }
+    });
     found
+}
+
+/// Whether a command or a variable has an address of its own, which only the pod puts together.
+fn spells_out_address(value: &Value) -> bool {
+    match value {
+        Value::String(text) => text.split([' ', '=', '"', '\'']).any(is_address),
+        Value::Array(all) => all.iter().any(spells_out_address),
+        Value::Object(all) => !all.contains_key("$concat") && all.values().any(spells_out_address),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -110,7 +156,7 @@ mod tests {
     use honey_plan::{Action, Operation};
     use serde_json::{Value, json};
 
-    use super::check;
+    use super::{finding, given, is_address, migrations};
 
     fn resource(address: &Address, kind: &str, desired: Value) -> Resource {
         Resource {
@@ -149,8 +195,11 @@ mod tests {
         let address = Address::of(&["a", "kube", "n", "Job", "migrate"]);
         let operation = Operation::new(address, "kube-object", "honey", action);
         let operations = [Operation { desired: Some(json!({ "object": job })), ..operation }];
-        let found = check(&|_, _| Some(&schema), "a", &desired, &operations);
-        found.into_iter().map(|one| format!("{}; {}", one.summary, one.help.unwrap_or_default())).collect()
+        let judge = |job| finding(job, given(&|_, _| Some(&schema), "a", &desired, job).endpoints, true);
+        let found = migrations(&operations).filter_map(judge);
+        found
+            .map(|one| format!("{:?}: {}; {}", one.severity, one.summary, one.help.unwrap_or_default()))
+            .collect()
     }
 
     fn variable(key: &str) -> Value {
@@ -158,12 +207,29 @@ mod tests {
     }
 
     #[test]
-    fn a_migration_that_gets_the_poolers_address_alone_is_reported() {
+    fn a_migration_that_gets_the_poolers_address_alone_is_refused() {
         let summaries = summaries(&variable("URL"), "true", Action::Create);
         assert_eq!(summaries.len(), 1, "{summaries:?}");
-        for word in ["Job/migrate", "`URL` of Secret/app", "`${shared.orders.host}`"] {
+        for word in ["Error: ", "Job/migrate", "`URL` of Secret/app", "`${shared.orders.host}`"] {
             assert!(summaries[0].contains(word), "{word}: {summaries:?}");
         }
+    }
+
+    #[test]
+    fn one_that_may_get_the_direct_address_elsewhere_is_warned_of() {
+        let (mut reads, mut spells) = (variable("URL"), variable("URL"));
+        reads["envFrom"] = json!([{ "secretRef": { "name": "of-an-operator" } }]);
+        spells["args"] = json!(["--url=postgresql://app@$(HOST)/shop"]);
+        for (container, place) in [(reads, "Secret/of-an-operator"), (spells, "its manifest")] {
+            let found = summaries(&container, "true", Action::Create);
+            assert!(found[0].starts_with("Warning: ") && found[0].contains(place), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn the_name_of_an_account_is_no_address() {
+        assert!(is_address("postgresql+psycopg://db/shop"));
+        assert!(!is_address("postgres") && !is_address("redis://postgres"));
     }
 
     #[test]

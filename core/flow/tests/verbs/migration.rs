@@ -1,13 +1,14 @@
 //! Jobs that change data which all instances share, from the apply that runs one to the cutover that must not.
 
-use honey_fakes::Shop;
-use honey_flow::action::cutover;
+use honey_fakes::{Shop, named};
+use honey_flow::{FlowError, action::cutover};
+use honey_model::{Diagnostic, Severity};
 use honey_ports::probe::HttpAnswer;
 use serde_json::{Value, json};
 
 use crate::{
     secrets::{SecretStack, generated},
-    support::{assert_all_is_at, cut_over, process},
+    support::{assert_all_is_at, code, cut_over, process},
 };
 
 const MIGRATION: &str = "\
@@ -39,9 +40,10 @@ async fn the_version_that_a_migration_reports_is_in_the_revision_and_in_the_hist
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_migration_is_warned_of_the_pooler_that_its_databases_server_shows_to_be_one() {
+async fn no_migration_runs_through_what_its_databases_server_shows_to_be_a_pooler() {
     let mut stack = SecretStack::new(generated()).await;
-    let data = json!({ "data": { "URL": "postgres://app:${secret:key}@db.example/shop", "USER": "app" } });
+    let data =
+        json!({ "data": { "URL": "postgres://app:${secret:key}@db.example/shop", "USER": "postgres" } });
     let secrets = &mut stack.shop.config.stack.as_mut().unwrap().secrets;
     secrets.insert("database".to_owned(), serde_json::from_value(data).unwrap());
     let started_with = "envFrom: [{ secretRef: { name: database } }], name: migrate";
@@ -50,19 +52,37 @@ async fn a_migration_is_warned_of_the_pooler_that_its_databases_server_shows_to_
         MIGRATION.replace("name: migrate, image", &format!("{started_with}, image")),
     )
     .unwrap();
-    let warnings = async || {
-        let planned = stack.plan(&process(&stack.shop.world, &stack.shop.config)).await.unwrap();
-        let found = planned.plan.diagnostics.into_iter().filter(|one| one.code == "HNY0654");
-        found.map(|one| one.summary).collect::<Vec<_>>()
-    };
-    assert_eq!(warnings().await, [""; 0], "nobody answers");
-    for (body, expected) in [("", 0), ("pooler", 1)] {
+    let codes = ["HNY0654", "HNY0833"];
+    let said = found(&stack, &codes).await;
+    assert!(said.len() == 1 && said[0].severity == Severity::Note, "nobody answers: {said:?}");
+    assert!(said[0].summary.starts_with("not checked whether Job/migrate"), "{said:?}");
+
+    let serve = |body: &str| {
         let answer = HttpAnswer { body: body.to_owned(), ..HttpAnswer::default() };
         stack.shop.world.probe.serve("postgres://app:canary-one@db.example/shop", answer);
-        let found = warnings().await;
-        assert_eq!(found.len(), expected, "{found:?}");
-        assert!(found.iter().all(|text| text.contains("`URL` of Secret/database")), "{found:?}");
-    }
+    };
+    serve("");
+    assert_eq!(found(&stack, &codes).await.len(), 0);
+    serve("pooler");
+    let said = found(&stack, &codes).await;
+    assert!(said.len() == 1 && said[0].summary.contains("`URL` of Secret/database"), "{said:?}");
+    assert_eq!(code(stack.apply().await), "HNY0654");
+    assert_eq!(stack.shop.cluster("north").object(&named("Job", "migrate")), None);
+
+    // Its tool needs no session.
+    stack.shop.config.diagnostics.acknowledge.push("HNY0654".to_owned());
+    stack.apply().await.unwrap();
+    assert!(stack.shop.cluster("north").object(&named("Job", "migrate")).is_some());
+}
+
+/// What a plan says under these codes, whether it is refused or not.
+async fn found(stack: &SecretStack, codes: &[&str]) -> Vec<Diagnostic> {
+    let all = match stack.plan(&process(&stack.shop.world, &stack.shop.config)).await {
+        Ok(planned) => planned.plan.diagnostics,
+        Err(FlowError::Diagnostics(found)) => found,
+        Err(other) => panic!("{other:?}"),
+    };
+    all.into_iter().filter(|one| codes.contains(&one.code.as_str())).collect()
 }
 
 fn job(status: Value) -> Value {

@@ -21,7 +21,7 @@ use crate::{
         size, strays, strict_edge, taken, taken_out, unshown_certificate,
     },
     revision,
-    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, pooled, undefined, unmade},
+    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, undefined, unmade},
     while_off,
 };
 
@@ -219,11 +219,8 @@ impl<'a> Phases<'a> {
     }
 
     /// Adds the warnings that follow from the operations, and marks those that an abandoned run had begun.
-    pub(super) fn annotate(self, plan: &mut Plan, desired: &Desired) {
-        let Self { session, instance, options, state, .. } = self;
-        let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
-        let pooled = pooled::check(&schemas, instance, desired, &plan.operations).into_iter();
-        plan.diagnostics.extend(pooled.filter(|one| !session.config.diagnostics.acknowledges(one)));
+    pub(super) fn annotate(self, plan: &mut Plan) {
+        let Self { session, options, state, .. } = self;
         if options.revision.is_none() {
             let undone = revision::undone(plan, state);
             plan.diagnostics.extend(undone.filter(|one| !session.config.diagnostics.acknowledges(one)));
