@@ -274,6 +274,8 @@ async fn draft(
     let others = components.iter_mut().flat_map(|component| &mut component.objects);
     own_images::put_images(&mut own.objects, others, &images).map_err(FlowError::Diagnostics)?;
     let mut ordered = own.with(components).map_err(FlowError::Diagnostics)?;
+    // The place of a Job depends on whether it is one.
+    own::mark_migrations(&mut ordered.objects, &stack.migrations).map_err(FlowError::Diagnostics)?;
     let mut doubts = Vec::new();
     if catalogue.is_plain() {
         doubts = job_order::arrange(&mut ordered.objects, &ordered.phases, stack);

@@ -145,6 +145,11 @@ pub fn is_marked(object: &Value) -> bool {
     is_annotated(object, MARK)
 }
 
+/// Marks an object so.
+pub fn mark(object: &mut Value) {
+    object["metadata"]["annotations"][MARK] = json!("true");
+}
+
 /// Whether only the active instance has it: it is marked so, or is a Job that is a singleton.
 pub fn belongs_to_active(object: &Value) -> bool {
     is_marked(object) || is_single_job(object)

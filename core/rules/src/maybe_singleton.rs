@@ -1,5 +1,6 @@
-//! Workloads that may have to be singletons though nobody has said so: what their names and commands tell. Pure.
+//! Workloads that may have to be singletons, or migrations, though nobody has said so: what their names and commands tell. Pure.
 
+use honey_model::revision::is_job;
 use serde_json::Value;
 
 use crate::{
@@ -11,6 +12,9 @@ use crate::{
 const TIMED: [&str; 6] = ["scheduler", "cron", "crond", "beat", "celerybeat", "clock"];
 /// Words of what works by itself, if there is one of it.
 const ALONE: [&str; 6] = ["worker", "mailer", "queue", "sidekiq", "celery", "consumer"];
+/// Words of what changes the schema of a database.
+const MIGRATES: [&str; 9] =
+    ["migrate", "migration", "migrations", "migrator", "alembic", "dbmate", "flyway", "goose", "liquibase"];
 /// Words by which an option has a program do something else, too.
 const ON: [&str; 4] = ["with", "enable", "run", "start"];
 
@@ -23,14 +27,25 @@ pub fn may_have_to_be(object: &Value) -> bool {
     if !can_be(object) || !annotations[MARK].is_null() {
         return false;
     }
-    let containers = object.pointer("/spec/template/spec/containers").and_then(Value::as_array);
-    let commands = containers.into_iter().flatten().flat_map(|one| [&one["command"], &one["args"]]);
-    let commands = commands.filter_map(Value::as_array).flatten().filter_map(Value::as_str);
-    let mut texts = object["metadata"]["name"].as_str().into_iter().chain(commands);
     let is_alone =
         object.pointer("/spec/replicas").and_then(Value::as_u64).is_none_or(|replicas| replicas <= 1);
     let tells = |word: &str| TIMED.contains(&word) || is_alone && ALONE.contains(&word);
-    object["kind"] == "CronJob" || texts.any(|text| words(text).any(tells))
+    object["kind"] == "CronJob" || texts(object).any(|text| words(text).any(tells))
+}
+
+/// Whether it is a Job that seems to change the schema of a database, and nobody has said where it may run.
+pub fn may_migrate(object: &Value) -> bool {
+    is_job(object)
+        && may_have_to_be(object)
+        && texts(object).flat_map(words).any(|word| MIGRATES.contains(&word))
+}
+
+/// The name of a workload, and what its containers are started with.
+fn texts(object: &Value) -> impl Iterator<Item = &str> {
+    let containers = object.pointer("/spec/template/spec/containers").and_then(Value::as_array);
+    let commands = containers.into_iter().flatten().flat_map(|one| [&one["command"], &one["args"]]);
+    let commands = commands.filter_map(Value::as_array).flatten().filter_map(Value::as_str);
+    object["metadata"]["name"].as_str().into_iter().chain(commands)
 }
 
 /// The words of a name or a command that tell what it does.

@@ -26,6 +26,10 @@ pub struct Stack {
     /// same as the annotation `honey.dev/singleton: "true"` in a manifest.
     #[serde(default)]
     pub singletons: Vec<String>,
+    /// Jobs that change what all instances share, such as a chart's hook that migrates the database: `Job/shop-migrate`. The
+    /// same as the annotation `honey.dev/active-only: "true"` in a manifest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub migrations: Vec<String>,
     /// Has singletons end by themselves where they are cut off, so that `honey failover` can take over from machines that
     /// nobody can switch off. Needs `[dns]`, and brings `start-fence` there along.
     #[serde(default)]

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use honey_catalogue::{KNOWN_MINOR, RenderedObject};
-use honey_model::{Diagnostic, codes, text::visible};
-use honey_rules::{maybe_singleton::may_have_to_be, release, singleton, sound};
+use honey_model::{Diagnostic, codes, revision::is_job, text::visible};
+use honey_rules::{active_only, maybe_singleton::may_have_to_be, release, singleton, sound};
 use serde_json::json;
 
 /// Namespaces that every cluster has.
@@ -45,6 +45,30 @@ pub(super) fn mark_singletons(
             continue;
         }
         meant.for_each(|entry| singleton::mark(&mut entry.object));
+    }
+    if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+}
+
+/// Marks the Jobs that the configuration calls migrations: `migrate`, or `Job/migrate`.
+///
+/// # Errors
+/// HNY0688 for each that fits no Job.
+pub(super) fn mark_migrations(
+    objects: &mut [RenderedObject],
+    migrations: &[String],
+) -> Result<(), Vec<Diagnostic>> {
+    let mut wrong = Vec::new();
+    for named in migrations {
+        let is_meant =
+            |entry: &RenderedObject| is_job(&entry.object) && singleton::is_called(&entry.object, named);
+        if !objects.iter().any(is_meant) {
+            let jobs = objects.iter().filter(|entry| is_job(&entry.object));
+            let known = jobs.map(|entry| format!("Job/{}", entry.identity().3)).collect();
+            wrong.push(nothing(&format!("no Job `{}`", visible(named, 80)), &known).at("stack.migrations"));
+        }
+        for entry in objects.iter_mut().filter(|entry| is_meant(entry)) {
+            active_only::mark(&mut entry.object);
+        }
     }
     if wrong.is_empty() { Ok(()) } else { Err(wrong) }
 }
@@ -112,17 +136,19 @@ pub(super) fn refused(objects: &[RenderedObject], release: &str) -> Vec<Diagnost
 pub(super) fn maybe_singletons(objects: &[RenderedObject]) -> Option<Diagnostic> {
     let found = objects.iter().filter(|entry| may_have_to_be(&entry.object));
     let found: Vec<(&str, &str)> = found.map(|entry| (entry.identity().1, entry.identity().3)).collect();
-    let is_job = found.first()?.0 == "Job";
+    let kind = found.first()?.0;
     let names: Vec<String> = found.iter().map(|(kind, name)| format!("{kind}/{name}")).collect();
     let text = format!("{} would also run on a standby", visible(&names.join(", "), 300));
-    let help = match is_job {
-        true => "where it changes what both share, as a migration does: the annotation `honey.dev/active-only: \"true\"`; where it is no \
-                 migration and may run only once: `honey.dev/singleton: \"true\"`; where both may run it: `\"false\"`"
-            .to_owned(),
-        false => format!(
-            "where only the active instance may run it: `singletons = [\"{}\"]` under [stack]; where both may: the annotation \
-             `honey.dev/singleton: \"false\"`",
-            visible(&names[0], 80)
+    let first = visible(&names[0], 80);
+    let help = match kind {
+        "Job" => format!(
+            "where it changes what both share, as a migration does: `migrations = [\"{first}\"]` under [stack]; where it is no \
+             migration and may run only once: the same as `singletons`; where both may run it: the annotation \
+             `honey.dev/singleton: \"false\"`"
+        ),
+        _ => format!(
+            "where only the active instance may run it: `singletons = [\"{first}\"]` under [stack]; where both may: the annotation \
+             `honey.dev/singleton: \"false\"`"
         ),
     };
     Some(Diagnostic::warning(codes::MAYBE_A_SINGLETON, text).with_help(help).at("stack"))

@@ -11,7 +11,11 @@ use honey_config::schema::K3s;
 use honey_lowering::{hide, keys_used_by_pods, pod_of};
 use honey_model::{Diagnostic, ImageReference, codes, kubernetes::group_of, revision::is_job};
 use honey_reach::path_of;
-use honey_rules::{autoscaler, maybe_singleton::may_have_to_be, pages, singleton};
+use honey_rules::{
+    autoscaler,
+    maybe_singleton::{may_have_to_be, may_migrate},
+    pages, singleton,
+};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -30,6 +34,8 @@ pub struct Proposal {
     pub images: BTreeMap<String, String>,
     /// Workloads that seem to work at fixed times: `worker`, or `CronJob/worker` where another one is called so too.
     pub singletons: BTreeSet<String>,
+    /// Jobs that seem to change the schema of a database: `Job/migrate`.
+    pub migrations: BTreeSet<String>,
     /// Host names that an `Ingress` has a rule for: `www.shop.example`.
     pub names: Vec<String>,
     /// Secrets that pods read and no manifest brings.
@@ -119,7 +125,10 @@ fn read(objects: &[RenderedObject], main: &str) -> Proposal {
         let (_, kind, namespace, name) = object.identity();
         *proposal.objects.entry(kind.to_owned()).or_default() += 1;
         brought.extend(secret_of(&object.object));
-        // Only its author knows whether a Job is a migration: a plan asks.
+        if may_migrate(&object.object) {
+            proposal.migrations.insert(format!("{kind}/{name}"));
+        }
+        // Of any other Job only its author knows where it may run: a plan asks.
         let is_one =
             singleton::can_be(&object.object) && !is_job(&object.object) && may_have_to_be(&object.object);
         if is_one && is_accepted_as_one(&object.object, &all) {
@@ -306,6 +315,25 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
                         containers: [{name: web, image: shop}]}}}}\n";
         let found = proposal(&[reader("web", "shop", "web"), schedule.to_owned()].concat());
         assert_eq!(found.singletons.into_iter().collect::<Vec<_>>(), ["CronJob/web"]);
+    }
+
+    #[test]
+    fn a_job_that_seems_to_migrate_is_proposed_until_somebody_has_decided() {
+        let job = |metadata: &str, command: &str| {
+            format!(
+                "apiVersion: batch/v1\nkind: Job\nmetadata: {{{metadata}}}\nspec: {{template: {{spec: {{restartPolicy: Never, \
+                 containers: [{{name: main, image: shop, command: [{command}]}}]}}}}}}\n---\n"
+            )
+        };
+        let manifests = [
+            job("name: shop-migrate", "run"),
+            job("name: schema", "rails, 'db:migrate'"),
+            job("name: warm-cache", "run"),
+            job("name: migrate-own, annotations: {honey.dev/singleton: 'false'}", "run"),
+            reader("migrations", "shop", "web"),
+        ];
+        let found = proposal(&manifests.concat()).migrations;
+        assert_eq!(found.into_iter().collect::<Vec<_>>(), ["Job/schema", "Job/shop-migrate"]);
     }
 
     #[test]

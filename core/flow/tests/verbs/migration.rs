@@ -85,6 +85,30 @@ async fn found(stack: &SecretStack, codes: &[&str]) -> Vec<Diagnostic> {
     all.into_iter().filter(|one| codes.contains(&one.code.as_str())).collect()
 }
 
+/// A chart's hook, say: its manifest is not the operator's to change.
+#[tokio::test(start_paused = true)]
+async fn a_plan_for_two_instances_asks_about_a_job_until_it_is_named_as_a_migration() {
+    let mut stack = SecretStack::new(generated()).await;
+    let foreign = MIGRATION.replace(", annotations: { honey.dev/active-only: \"true\" }", "");
+    std::fs::write(stack.folder.path().join("migrate.yaml"), foreign).unwrap();
+    let asked = found(&stack, &["HNY0689"]).await;
+    assert!(asked.len() == 1 && asked[0].summary.starts_with("Job/migrate would also run"), "{asked:?}");
+    assert!(asked[0].help.as_ref().unwrap().contains("`migrations = [\"Job/migrate\"]`"), "{asked:?}");
+
+    stack.shop.config.stack.as_mut().unwrap().migrations = vec!["api".to_owned()];
+    assert_eq!(code(stack.apply().await), "HNY0688", "it is no Job");
+    stack.shop.config.stack.as_mut().unwrap().migrations = vec!["Job/migrate".to_owned()];
+    assert_eq!(found(&stack, &["HNY0689"]).await.len(), 0);
+
+    // Like any other migration it waits for one that is at work.
+    let (north, mut other) = (stack.shop.cluster("north"), job(json!({ "active": 1 })));
+    other["metadata"]["name"] = json!("earlier");
+    north.put(&other);
+    let Err(FlowError::Stopped(stopped)) = stack.apply().await else { panic!("it stops") };
+    assert_eq!(stopped.failed[0].1.code, "HNY0692");
+    assert_eq!(north.object(&named("Job", "migrate")), None);
+}
+
 fn job(status: Value) -> Value {
     json!({
         "apiVersion": "batch/v1", "kind": "Job", "status": status,

@@ -80,8 +80,10 @@ impl Clusters {
         let tables =
             proposed.split_once("\n[stack]\n").and_then(|(_, rest)| rest.split_once("\n[secrets]\n"));
         let Some((tables, _)) = tables else { panic!("no stack is proposed:\n{proposed}") };
-        for line in [format!("namespace = \"{PROJECT}\""), format!("singletons = [\"{}\"]", stack.singleton)]
-        {
+        let lines = [format!("namespace = \"{PROJECT}\""), format!("singletons = [\"{}\"]", stack.singleton)];
+        let migrations =
+            stack.hook.map(|job| format!("migrations = [\"{}\"]", job.replace("job.batch/", "Job/")));
+        for line in lines.into_iter().chain(migrations) {
             assert!(tables.lines().any(|one| one == line), "`{line}` is not proposed:\n{tables}");
         }
         operator.write("project/honey.toml", &format!("{}\n[stack]\n{tables}\n{}", self.bare, stack.tables));

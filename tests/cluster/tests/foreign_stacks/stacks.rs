@@ -11,7 +11,7 @@ pub(crate) struct Stack {
     pub(crate) singleton: &'static str,
     /// Its other objects that every instance has, as kubectl names them.
     pub(crate) others: &'static [&'static str],
-    /// A Job that runs on the active instance, with the installation and with each change.
+    /// A Job that runs on the active instance, with the installation and with each change: `migrations` names it.
     pub(crate) hook: Option<&'static str>,
     /// An object of a kind that it defines itself. Its text is that of the page.
     pub(crate) banner: Option<&'static str>,
@@ -61,8 +61,7 @@ const KUSTOMIZATION: Stack = Stack {
 /// Its change is a value. No Deployment of the chart differs by that: it is honey that has their pods start anew.
 const CHART: Stack = Stack {
     source: "chart",
-    tables: "[stack.parameters]\npage = \"red\"\n\
-             migration = { annotations = { \"honey.dev/active-only\" = \"true\" } }\n",
+    tables: "[stack.parameters]\npage = \"red\"\n",
     singleton: "honeydue-blog-worker",
     others: &[
         "configmap/honeydue-blog-settings",

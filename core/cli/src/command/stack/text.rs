@@ -113,6 +113,11 @@ pub(in crate::command) fn tables(
         );
         line(format!("singletons = [{}]", names.join(", ")));
     }
+    if !found.migrations.is_empty() {
+        let names: Vec<String> = found.migrations.iter().map(|name| quoted(name)).collect();
+        line("# They seem to migrate a database: only the active instance runs them. Not for one that each instance has.".to_owned());
+        line(format!("migrations = [{}]", names.join(", ")));
+    }
     if !found.images.is_empty() {
         line("\n# Another image than the manifests have:\n# [stack.images]".to_owned());
         for (container, image) in &found.images {
@@ -215,6 +220,13 @@ mod tests {
         assert_eq!(names, BTreeSet::from(expected));
         assert_eq!(secrets["2fa-key"]["env"].as_str(), Some("_2FA_KEY"));
         assert!(written.stack.contains("token = \"${secret:hcloud-token-2}\""), "{}", written.stack);
+    }
+
+    #[test]
+    fn migrations_are_named_under_the_stack() {
+        let found = Proposal { migrations: ["Job/migrate".to_owned()].into(), ..Proposal::default() };
+        let table: toml::Table = tables("k8s", &found, None, BTreeSet::new()).stack.parse().unwrap();
+        assert_eq!(table["stack"]["migrations"][0].as_str(), Some("Job/migrate"));
     }
 
     #[test]

@@ -4,5 +4,3 @@ web:
   nodePort: 30083
 worker:
   image: docker.io/library/answer:1
-migration:
-  annotations: {}

@@ -4,9 +4,6 @@ metadata:
   name: {{ include "blog.fullname" . }}-migrate
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
-    {{- with .Values.migration.annotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
 spec:
   backoffLimit: 0
   template:
