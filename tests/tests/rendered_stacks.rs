@@ -280,7 +280,8 @@ fn a_chart_is_installed_with_its_values_and_hooks_and_draws_nothing_by_lot() {
         assert!(objects.contains(&settings.to_owned()), "{objects:?}");
     }
     set(&scene, &fixed);
-    typed(&scene, &["apply", "--yes"]).done();
+    let applied = typed(&scene, &["apply", "--yes"]).done().seen();
+    assert!(applied.contains("HNY0638") && applied.contains("Pod/test"), "{applied}");
     typed(&scene, &["plan", "--detailed-exitcode"]).done();
 }
 

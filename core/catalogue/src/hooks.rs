@@ -3,20 +3,49 @@
 use honey_model::kubernetes::{HELM_HOOK, helm_hooks};
 use serde_json::Value;
 
-use crate::PHASE;
+use crate::{PHASE, rendered::RenderedObject};
 
 const WEIGHT: &str = "helm.sh/hook-weight";
+const DELETE_POLICY: &str = "helm.sh/hook-delete-policy";
+/// The one policy that honey follows: a Job that runs again is made anew.
+const BEFORE_CREATION: &str = "before-hook-creation";
+const BEFORE: [&str; 3] = ["pre-install", "pre-upgrade", "crd-install"];
+const AFTER: [&str; 2] = ["post-install", "post-upgrade"];
+
+/// Takes out what is not part of an installation. Gives back all that `helm` would do and honey does not, object by object.
+pub(crate) fn sort(objects: &mut Vec<RenderedObject>) -> Vec<String> {
+    let mut left_out = Vec::new();
+    objects.retain_mut(|entry| {
+        let wanted = is_wanted(&mut entry.object);
+        left_out.extend(not_done(entry, wanted));
+        wanted
+    });
+    left_out
+}
+
+/// `Pod/check (test)`, `Job/migrate (pre-rollback, deletion at hook-succeeded)`.
+fn not_done(entry: &RenderedObject, is_applied: bool) -> Option<String> {
+    let hooks = helm_hooks(&entry.object);
+    let others = hooks.iter().filter(|hook| !BEFORE.contains(*hook) && !AFTER.contains(*hook));
+    let mut all: Vec<String> = others.map(|hook| (*hook).to_owned()).collect();
+    if is_applied && !hooks.is_empty() {
+        let policies = entry.object["metadata"]["annotations"][DELETE_POLICY].as_str().unwrap_or_default();
+        let policies = policies.split(',').map(str::trim).filter(|one| !["", BEFORE_CREATION].contains(one));
+        all.extend(policies.map(|policy| format!("deletion at {policy}")));
+    }
+    let (_, kind, _, name) = entry.identity();
+    (!all.is_empty()).then(|| format!("{kind}/{name} ({})", all.join(", ")))
+}
 
 /// Whether an object is part of what is installed. What a chart runs before or after that gets its place in the order, and
 /// the plan decides when it runs; tests, and what runs when a release is deleted or rolled back, are left out.
-pub(crate) fn is_wanted(object: &mut Value) -> bool {
+fn is_wanted(object: &mut Value) -> bool {
     let hooks = helm_hooks(object);
     if hooks.is_empty() {
         return true;
     }
     let is = |names: &[&str]| hooks.iter().any(|hook| names.contains(hook));
-    let (before, after) =
-        (is(&["pre-install", "pre-upgrade", "crd-install"]), is(&["post-install", "post-upgrade"]));
+    let (before, after) = (is(&BEFORE), is(&AFTER));
     let annotations = &mut object["metadata"]["annotations"];
     if after && !before && annotations.get(PHASE).is_none() {
         annotations[PHASE] = "resources".into();
@@ -38,7 +67,28 @@ pub(crate) fn place(object: &Value) -> (i64, &str) {
 mod tests {
     use serde_json::json;
 
-    use super::is_wanted;
+    use super::{is_wanted, sort};
+    use crate::rendered::RenderedObject;
+
+    #[test]
+    fn what_helm_would_do_and_honey_does_not_is_named() {
+        let job = |(name, hook, policy): (&str, &str, &str)| {
+            let annotations = json!({"helm.sh/hook": hook, "helm.sh/hook-delete-policy": policy});
+            RenderedObject::new(
+                "a.yaml",
+                json!({"kind": "Job", "metadata": {"name": name, "annotations": annotations}}),
+            )
+        };
+        let all = [
+            ("seed", "post-install", "before-hook-creation"),
+            ("migrate", "pre-upgrade, pre-rollback", "before-hook-creation,hook-succeeded"),
+            ("clean", "pre-delete", "hook-succeeded"),
+        ];
+        let mut objects = Vec::from(all.map(job));
+        let expected = ["Job/migrate (pre-rollback, deletion at hook-succeeded)", "Job/clean (pre-delete)"];
+        assert_eq!(sort(&mut objects), expected);
+        assert_eq!(objects.len(), 2);
+    }
 
     #[test]
     fn only_hooks_of_an_installation_are_part_of_it() {

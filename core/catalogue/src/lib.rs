@@ -37,7 +37,7 @@ pub use declaration::{Declaration, ExpectedSecret, Parameter, ParameterType, Pha
 pub use load::{BUILT_IN, Catalogue};
 pub use order::{DEFINITIONS, JOBS, RESOURCES, STORAGE};
 pub use pull::pull_chart;
-pub use rendered::{RenderedObject, doubled};
+pub use rendered::{RenderedObject, Rendition, doubled};
 pub use served::defined;
 pub use typed::{KNOWN_MINOR, unknown_fields};
 

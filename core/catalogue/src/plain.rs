@@ -15,7 +15,7 @@ use crate::{
     file::{text_of, unreadable},
     hooks, order,
     program::run,
-    rendered::{Collected, RenderedObject},
+    rendered::{Collected, Rendition},
     served,
 };
 
@@ -149,7 +149,7 @@ pub(crate) fn render(
     files: &BTreeMap<String, String>,
     release: &Release,
     values: &BTreeMap<String, Value>,
-) -> Result<Vec<RenderedObject>, Vec<Diagnostic>> {
+) -> Result<Rendition, Vec<Diagnostic>> {
     if let Some(name) = values.keys().next().filter(|_| *kind != Plain::Chart) {
         let text = format!("`{}` is given to manifests that take no parameters", visible(name, 80));
         let help = "only a Helm chart or a catalogue.toml takes `[stack.parameters]`";
@@ -159,6 +159,7 @@ pub(crate) fn render(
     }
     let shown = |file: &str| directory.join(file).to_string_lossy().into_owned();
     let mut collected = Collected::of_namespace(&release.namespace);
+    let mut hooks_left_out = Vec::new();
     match kind {
         Plain::Manifests => {
             for (file, text) in files {
@@ -169,18 +170,18 @@ pub(crate) fn render(
             let (text, has_charts) = kustomized(directory, release).map_err(|problem| vec![problem])?;
             collected.read(&shown(KUSTOMIZATIONS[0]), KUSTOMIZATIONS[0], "", &text);
             if has_charts {
-                collected.objects.retain_mut(|entry| hooks::is_wanted(&mut entry.object));
+                hooks_left_out = hooks::sort(&mut collected.objects);
             }
         }
         Plain::Chart => {
             let text = charted(directory, release, values).map_err(|problem| vec![problem])?;
             collected.read(&shown("Chart.yaml"), "Chart.yaml", "", &text);
-            collected.objects.retain_mut(|entry| hooks::is_wanted(&mut entry.object));
+            hooks_left_out = hooks::sort(&mut collected.objects);
         }
     }
     let mut objects = collected.finish()?;
     order::arrange(&mut objects).map_err(|problem| vec![problem])?;
-    Ok(objects)
+    Ok(Rendition { objects, hooks_left_out })
 }
 
 /// What a kustomization comes to, and whether charts are part of it: `kustomize` refuses to render them unless it is told to.

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{
     Catalogue, parameters, plain,
-    rendered::{Collected, RenderedObject},
+    rendered::{Collected, RenderedObject, Rendition},
     template,
 };
 
@@ -18,6 +18,14 @@ impl Catalogue {
     /// HNY0631 for a parameter, HNY0632 for a template, HNY0633 to HNY0643 for a manifest; HNY0636 where the program
     /// that a kustomization or a chart needs is missing or fails.
     pub fn render(&self, given: &BTreeMap<String, Value>) -> Result<Vec<RenderedObject>, Vec<Diagnostic>> {
+        self.rendition(given).map(|all| all.objects)
+    }
+
+    /// The same with what is left out of a chart.
+    ///
+    /// # Errors
+    /// Those of [`Catalogue::render`].
+    pub fn rendition(&self, given: &BTreeMap<String, Value>) -> Result<Rendition, Vec<Diagnostic>> {
         if let Some(kind) = &self.plain {
             let directory = self.directory.as_deref().unwrap_or(Path::new("."));
             return plain::render(kind, directory, &self.files, &self.release, given);
@@ -45,6 +53,6 @@ impl Catalogue {
                 (entry.phase_order, entry.gate) = (phase_order, phase.gate);
             }
         }
-        collected.finish()
+        collected.finish().map(Rendition::from)
     }
 }

@@ -64,6 +64,21 @@ impl RenderedObject {
     }
 }
 
+/// All that comes of rendering a stack.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Rendition {
+    /// Its objects, in order.
+    pub objects: Vec<RenderedObject>,
+    /// What `helm` would do with hooks of a chart and honey does not: `Job/clean (pre-delete)`.
+    pub hooks_left_out: Vec<String>,
+}
+
+impl From<Vec<RenderedObject>> for Rendition {
+    fn from(objects: Vec<RenderedObject>) -> Self {
+        Self { objects, hooks_left_out: Vec::new() }
+    }
+}
+
 /// Objects as they are read, and what is wrong on the way.
 #[derive(Default)]
 pub(crate) struct Collected {

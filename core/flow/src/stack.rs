@@ -125,7 +125,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     if !missing.is_empty() {
         return Err(FlowError::Diagnostics(missing));
     }
-    let Draft { ordered, hidden, named, doubts } = draft(session, stack, &catalogue, request).await?;
+    let Draft { ordered, hidden, named, doubts, hooks } = draft(session, stack, &catalogue, request).await?;
     let Ordered { phases, secrets_phase, objects: mut rendered, .. } = ordered;
     for entry in &mut rendered {
         doubles::leave_out(&mut entry.object);
@@ -178,7 +178,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     let active_only::Sorted { kept, new } = active_only::sort(&mut rendered, instance, active, state);
     let known = new.iter().filter(|job| !stand_in::is_in(job));
     let mut diagnostics: Vec<Diagnostic> = known.map(|job| active_only::will_run(instance, job)).collect();
-    diagnostics.extend(doubts.into_iter().filter(|_| active.may_run_singletons(instance)));
+    diagnostics.extend(doubts.into_iter().filter(|_| active.may_run_singletons(instance)).chain(hooks));
     if let Some(leader) = follow::leader(active, instance) {
         let leading = follow::Running::new(state, leader);
         let mut different = follow::follow(&mut rendered, &leading, ahead);
@@ -246,6 +246,8 @@ struct Draft {
     named: BTreeMap<String, Resolved>,
     /// What only its author knows of the order.
     doubts: Vec<Diagnostic>,
+    /// What is left out of charts.
+    hooks: Option<Diagnostic>,
 }
 
 async fn draft(
@@ -263,7 +265,9 @@ async fn draft(
         .map_err(FlowError::Diagnostics)?;
     let sources: Vec<&Rendering> =
         std::iter::once(&main).chain(components.iter().map(|component| &component.rendering)).collect();
-    let mut brought = rendering::render(&sources).map_err(FlowError::Diagnostics)?.into_iter();
+    let brought = rendering::render(&sources).map_err(FlowError::Diagnostics)?;
+    let hooks = rendering::hooks_left_out(&brought);
+    let mut brought = brought.into_iter().map(|one| one.objects);
     let hidden = sources.iter().flat_map(|source| source.references.clone()).collect();
     let objects = brought.next().unwrap_or_default();
     let images = own_images::not_taken(&stack.images, catalogue, &main.parameters, &objects);
@@ -286,7 +290,7 @@ async fn draft(
     for namespace in [&stack.namespace].into_iter().chain(of_components).chain(of_secrets) {
         own::add_namespace(&mut ordered.objects, namespace);
     }
-    Ok(Draft { ordered, hidden, named, doubts })
+    Ok(Draft { ordered, hidden, named, doubts, hooks })
 }
 
 /// Whether objects of the stack have a label of their instance: all that two instances' objects differ in, but for the

@@ -3,15 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use honey_catalogue::{Catalogue, RenderedObject, defined};
+use honey_catalogue::{Catalogue, Rendition, defined};
 use honey_lowering::{StandIns, exchanged, hide};
-use honey_model::Diagnostic;
+use honey_model::{
+    Diagnostic, Severity, codes,
+    text::{listed, visible},
+};
 use serde_json::Value;
 
 use super::made_of::made_of_references;
 
 /// What a source brings, or everything that is wrong with it.
-type Brought = Result<Vec<RenderedObject>, Vec<Diagnostic>>;
+type Brought = Result<Rendition, Vec<Diagnostic>>;
 
 /// A source with what it is given.
 pub(super) struct Rendering {
@@ -37,17 +40,17 @@ impl Rendering {
     /// What it brings to a cluster that serves these `kinds`, too. Without any it is only looked at.
     fn render(&self, kinds: Option<&[String]>) -> Brought {
         let Some(kinds) = kinds else {
-            return self.catalogue.clone().for_inspection().render(&self.parameters);
+            return self.catalogue.clone().for_inspection().rendition(&self.parameters);
         };
         let catalogue = self.catalogue.clone().serving(kinds);
-        let objects = catalogue.render(&self.parameters)?;
+        let brought = catalogue.rendition(&self.parameters)?;
         // Whoever writes templates for honey knows what they are given.
         if self.references.is_empty() || !catalogue.is_plain() {
-            return Ok(objects);
+            return Ok(brought);
         }
         let others = catalogue.for_inspection().render(&exchanged(&self.parameters, &self.references))?;
-        let wrong = made_of_references(&objects, &others, &self.place);
-        if wrong.is_empty() { Ok(objects) } else { Err(wrong) }
+        let wrong = made_of_references(&brought.objects, &others, &self.place);
+        if wrong.is_empty() { Ok(brought) } else { Err(wrong) }
     }
 }
 
@@ -55,18 +58,29 @@ impl Rendering {
 ///
 /// # Errors
 /// Everything that is wrong with any of them.
-pub(super) fn render(sources: &[&Rendering]) -> Result<Vec<Vec<RenderedObject>>, Vec<Diagnostic>> {
+pub(super) fn render(sources: &[&Rendering]) -> Result<Vec<Rendition>, Vec<Diagnostic>> {
     each(sources.len(), |source, kinds| sources[source].render(kinds))
+}
+
+/// One note for all that charts would have `helm` do, and honey does not.
+pub(super) fn hooks_left_out(brought: &[Rendition]) -> Option<Diagnostic> {
+    let all = brought.iter().flat_map(|one| &one.hooks_left_out);
+    let all: Vec<String> = all.map(|hook| visible(hook, 200)).collect();
+    let text = format!("of the hooks of charts these are left out: {}", listed(&all, 12));
+    let warning = Diagnostic::warning(codes::HOOKS_LEFT_OUT, text)
+        .with_help("honey runs hooks of an installation or an upgrade, and deletes none after its run")
+        .at("stack");
+    (!all.is_empty()).then_some(Diagnostic { severity: Severity::Note, ..warning })
 }
 
 /// `render` is given a source by its number, and what the others define; nothing where it is only looked at.
 fn each(
     sources: usize,
     render: impl Fn(usize, Option<&[String]>) -> Brought,
-) -> Result<Vec<Vec<RenderedObject>>, Vec<Diagnostic>> {
+) -> Result<Vec<Rendition>, Vec<Diagnostic>> {
     // What is wrong with one is reported below: it may miss what another one defines.
     let kinds = |source| -> Vec<String> {
-        let objects = render(source, None).unwrap_or_default();
+        let objects = render(source, None).unwrap_or_default().objects;
         objects.iter().flat_map(|entry| defined(&entry.object)).collect()
     };
     let is_alone = sources == 1;
@@ -77,7 +91,7 @@ fn each(
         let others = own.iter().enumerate().filter(|(other, _)| *other != source);
         let others: Vec<String> = others.flat_map(|(_, kinds)| kinds.iter().cloned()).collect();
         match render(source, Some(others.as_slice())) {
-            Ok(objects) => brought.push(objects),
+            Ok(one) => brought.push(one),
             Err(found) => wrong.extend(found),
         }
     }
@@ -104,13 +118,16 @@ mod tests {
         let render = |source: usize, kinds: Option<&[String]>| {
             let has_kind = kinds.is_some_and(|kinds| kinds.contains(&"x.example/v1/Monitor".to_owned()));
             match (source, has_kind) {
-                (0, false) => Ok(vec![definition.clone()]),
-                (1, true) => Ok(vec![entry(json!({ "kind": "Monitor" }))]),
+                (0, false) => Ok(vec![definition.clone()].into()),
+                (1, true) => Ok(vec![entry(json!({ "kind": "Monitor" }))].into()),
                 _ => Err(vec![Diagnostic::error(codes::STACK_NOT_RENDERED, "no such kind")]),
             }
         };
         let brought = each(2, render).unwrap();
-        assert_eq!((&brought[0][0], &brought[1][0].object["kind"]), (&definition, &json!("Monitor")));
-        assert_eq!(each(1, render).unwrap(), [[definition.clone()]]);
+        assert_eq!(
+            (&brought[0].objects[0], &brought[1].objects[0].object["kind"]),
+            (&definition, &json!("Monitor"))
+        );
+        assert_eq!(each(1, render).unwrap()[0].objects, brought[0].objects);
     }
 }
