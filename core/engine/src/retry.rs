@@ -54,12 +54,14 @@ impl Retry {
         F: Future<Output = Result<T, Fault>>,
     {
         let (mut pauses, began) = (self.pauses().fuse(), Instant::now());
+        // The call that meets the deadline says nothing; the one before it may have said why.
+        let mut last = String::new();
         loop {
             let fault = match tokio::time::timeout_at(deadline, call()).await {
                 Ok(Ok(value)) => return Ok(value),
                 Ok(Err(fault)) => fault,
                 Err(_) => {
-                    let message = "the operation did not finish in its time";
+                    let message = format!("the operation did not finish in its time{last}");
                     return Err(Fault::new(FaultClass::Timeout, codes::OPERATION_TIMEOUT, message)
                         .with_help("`honey apply --resume` goes on where it stopped"));
                 }
@@ -72,6 +74,7 @@ impl Retry {
                 return Err(stopped(&fault));
             }
             tracing::debug!(?wait, %fault, "calling again");
+            last = format!("; last: {fault}");
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = cancel.canceled() => return Err(stopped(&fault)),

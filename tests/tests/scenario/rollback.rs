@@ -78,9 +78,11 @@ fn an_older_revision_comes_back_and_the_next_apply_goes_forward() {
     let plan = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
     assert!(plan.stderr.contains("was rolled back to revision 1"), "{}", plan.seen());
     assert!(plan.stdout.contains("Secret/shop"), "{}", plan.seen());
-    scene.honey(&["apply", "--yes"]).done();
+    scene.honey(&["apply", "--yes", "--message", "forward-again"]).done();
     assert_eq!(runs(&scene, "hetzner"), ("web:2".to_owned(), "green".to_owned()));
     assert_eq!(history(&scene)[0], "apply hetzner 4");
+    let newest = scene.honey(&["history", "--last", "1"]).done();
+    assert!(newest.stdout.contains("forward-again"), "{}", newest.seen());
     scene.is_settled();
 
     let back = scene.honey(&["rollback", "--to", "2", "--yes"]).done();

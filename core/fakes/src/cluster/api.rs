@@ -34,6 +34,9 @@ fn missing(name: &ObjectName) -> Fault {
 
 fn readiness(one: &One, name: &ObjectName) -> Result<Readiness, Fault> {
     let object = one.objects.get(name).ok_or_else(|| missing(name))?;
+    if one.hanging.contains(name) {
+        return Ok(Readiness::Progressing { message: "1 pods run".to_owned() });
+    }
     if !matches!(name.kind.as_str(), "Deployment" | "StatefulSet") {
         return Ok(Readiness::Ready);
     }

@@ -42,6 +42,8 @@ struct One {
     has_silent_webhook: bool,
     /// Its controllers stand still: changes are kept, and nothing follows from them.
     is_idle: bool,
+    /// Jobs that do not end.
+    hanging: Vec<ObjectName>,
 }
 
 impl One {
@@ -176,6 +178,11 @@ impl FakeCluster {
             one.is_idle = !work;
             one.objects.changed = true;
         });
+    }
+
+    /// From now on these Jobs do not end for whoever waits for them; all others are done at once.
+    pub fn jobs_hang(&self, jobs: &[ObjectName]) {
+        self.change(|one| one.hanging = jobs.to_vec());
     }
 
     /// The pods of a workload fail from now on, for this reason.

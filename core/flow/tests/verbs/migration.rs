@@ -1,13 +1,16 @@
 //! Jobs that change data which all instances share, from the apply that runs one to the cutover that must not.
 
 use honey_fakes::{Shop, named};
-use honey_flow::{FlowError, action::cutover};
+use honey_flow::{
+    FlowError,
+    action::{apply, cutover, plan_options::PlanOptions, rollback},
+};
 use honey_model::{Diagnostic, Severity};
 use honey_ports::probe::HttpAnswer;
 use serde_json::{Value, json};
 
 use crate::{
-    secrets::{SecretStack, generated},
+    secrets::{STACK, SecretStack, generated},
     support::{assert_all_is_at, code, cut_over, process},
 };
 
@@ -107,6 +110,54 @@ async fn a_plan_for_two_instances_asks_about_a_job_until_it_is_named_as_a_migrat
     let Err(FlowError::Stopped(stopped)) = stack.apply().await else { panic!("it stops") };
     assert_eq!(stopped.failed[0].1.code, "HNY0692");
     assert_eq!(north.object(&named("Job", "migrate")), None);
+}
+
+/// The shop with its api in one version, and its migration in another.
+fn release(stack: &SecretStack, api: u32, migration: u32) {
+    for (file, text, version) in [("app.yaml", STACK, api), ("migrate.yaml", MIGRATION, migration)] {
+        std::fs::write(
+            stack.folder.path().join(file),
+            text.replacen("shop:1", &format!("shop:{version}"), 1),
+        )
+        .unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_warns_where_it_goes_back_beyond_a_migration() {
+    let stack = SecretStack::new(generated()).await;
+    release(&stack, 1, 1);
+    stack.apply().await.unwrap();
+    for (api, migration, expected) in [(2, 1, 0), (3, 3, 1)] {
+        release(&stack, api, migration);
+        stack.apply().await.unwrap();
+        let session = process(&stack.shop.world, &stack.shop.config);
+        let planned =
+            Box::pin(rollback::plan(&session, "north", None, PlanOptions::default())).await.unwrap();
+        let found: Vec<_> = planned.plan.diagnostics.iter().filter(|one| one.code == "HNY0661").collect();
+        assert_eq!(found.len(), expected, "api {api}: {found:?}");
+        assert!(found.iter().all(|one| one.summary.contains(&format!("shop:{migration}"))), "{found:?}");
+    }
+}
+
+/// It has no `activeDeadlineSeconds`, and waits for a lock in the database.
+#[tokio::test(start_paused = true)]
+async fn a_migration_that_hangs_until_honey_gives_up_is_explained_and_gone_on_with() {
+    let stack = SecretStack::new(generated()).await;
+    let north = stack.shop.cluster("north");
+    let image =
+        || north.object(&Shop::api()).unwrap()["spec"]["template"]["spec"]["containers"][0]["image"].clone();
+    release(&stack, 2, 2);
+    north.jobs_hang(&[named("Job", "migrate")]);
+    let Err(FlowError::Stopped(stopped)) = stack.apply().await else { panic!("it stops") };
+    let [(address, fault)] = stopped.failed.as_slice() else { panic!("{stopped:?}") };
+    assert_eq!(address.name(), "migrate");
+    assert!(fault.message.contains("1 pods run"), "what the cluster says of it: {fault:?}");
+    assert_eq!(image(), "registry.example/shop:1");
+
+    north.jobs_hang(&[]);
+    apply::resume(&process(&stack.shop.world, &stack.shop.config)).await.unwrap();
+    assert_eq!(image(), "registry.example/shop:2");
 }
 
 fn job(status: Value) -> Value {

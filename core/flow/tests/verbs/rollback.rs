@@ -149,6 +149,54 @@ async fn a_process_that_ends_at_any_record_is_gone_on_with() {
     }
 }
 
+/// A stack that runs its first version, while its files have another image and other settings.
+async fn before_a_redeploy() -> SecretStack {
+    let stack = SecretStack::new(generated()).await;
+    let write = |image: &str, color: &str| {
+        let app = STACK
+            .replacen("shop:1", image, 1)
+            .replace("envFrom: [", "envFrom: [{ configMapRef: { name: settings } }, ");
+        let settings = format!(
+            "apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: settings }}\ndata: {{ COLOR: {color} }}\n"
+        );
+        std::fs::write(stack.folder.path().join("app.yaml"), format!("{app}---\n{settings}")).unwrap();
+    };
+    write("shop:1", "blue");
+    stack.apply().await.unwrap();
+    write("shop:2", "green");
+    stack
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_redeploy_that_ends_at_any_record_is_gone_on_with() {
+    let (records, expected) = {
+        let stack = before_a_redeploy().await;
+        let appended = || stack.shop.world.script.objects("store", "append").len();
+        let earlier = appended();
+        stack.apply().await.unwrap();
+        (appended() - earlier, revisions(&stack.shop).await)
+    };
+    assert!(records > 3, "begun, two changes, sealed");
+    for nth in 1..records {
+        let stack = before_a_redeploy().await;
+        let shop = &stack.shop;
+        shop.world.script.after("store", "append", ANY).nth(nth).kill();
+        assert!(shop.world.script.process(Box::pin(stack.apply())).await.is_none(), "record {nth}");
+        let resumed = apply::resume(&process(&shop.world, &shop.config)).await;
+        resumed.unwrap_or_else(|error| panic!("record {nth}: {error}"));
+        let settings = shop.cluster("north").object(&named("ConfigMap", "settings")).unwrap();
+        assert_eq!(settings["data"]["COLOR"], "green", "record {nth}");
+        assert_eq!(
+            (image(shop).as_str(), workers(shop)),
+            ("registry.example/shop:2", (1, 0)),
+            "record {nth}"
+        );
+        let planned = stack.plan(&process(&shop.world, &shop.config)).await.unwrap();
+        assert!(planned.plan.is_empty(), "record {nth}: {:?}", planned.plan.operations);
+        assert_eq!(revisions(shop).await, expected, "record {nth}");
+    }
+}
+
 /// They expired last night.
 #[tokio::test(start_paused = true)]
 async fn nobody_needs_a_token_to_go_back() {

@@ -1,9 +1,10 @@
 //! The API servers: which one answers, whom it lets in, what it lists, and requests that fail or are late.
 
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, time::Duration};
 
 use honey_lab::kube::{ApiFault, ClusterOptions, Delivery, SimulatedCluster};
 use honey_model::FaultClass;
+use honey_ports::CallContext;
 use serde_json::json;
 
 use crate::support::{connect, object_name, rehearse};
@@ -79,6 +80,22 @@ async fn passing_failures_of_the_api_are_tried_again() {
     lab.lab.script_api(fail(503, 50, false));
     let fault = lab.apply(&object).await.unwrap_err();
     assert_eq!((fault.class, fault.code.as_str()), (FaultClass::Transient, "HNY0612"));
+}
+
+#[tokio::test]
+async fn a_change_whose_webhook_hangs_is_given_up_at_its_limit_and_can_be_made_later() {
+    let lab = rehearse().await;
+    let object =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x", "namespace": "honeydue"}});
+    // What the API serves is known by now: the short limit is for the change alone.
+    assert_eq!(lab.cluster.get(&lab.context, &object_name(&object)).await.unwrap(), None);
+    lab.lab.script_hang("configmaps/x");
+    let short = CallContext { deadline: Duration::from_millis(500), ..lab.context.clone() };
+    let fault = lab.cluster.apply(&short, &object, false).await.unwrap_err();
+    assert_eq!((fault.class, fault.code.as_str()), (FaultClass::Timeout, "HNY0601"), "{fault:?}");
+    assert_eq!(lab.cluster.get(&lab.context, &object_name(&object)).await.unwrap(), None);
+    lab.lab.clear_scripts();
+    lab.apply(&object).await.unwrap();
 }
 
 #[tokio::test]

@@ -306,6 +306,11 @@ impl SimulatedCluster {
         self.state().faults.api.push(fault);
     }
 
+    /// Neither makes nor answers changes whose path has this part, as while a webhook that is asked about them hangs.
+    pub fn script_hang(&self, path: &str) {
+        self.state().faults.hanging.push(path.to_owned());
+    }
+
     /// Decides what becomes of a change: of the `nth` that is sent from now on, counted from 1. Reads and dry runs do not
     /// count.
     pub fn script_delivery(&self, nth: u32, delivery: Delivery) {

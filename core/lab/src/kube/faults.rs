@@ -71,6 +71,8 @@ pub(super) enum Jobs {
 #[derive(Default)]
 pub(super) struct Faults {
     pub(super) api: Vec<ApiFault>,
+    /// Parts of paths at which a change is never answered.
+    pub(super) hanging: Vec<String>,
     /// Part of an image's name, and what its containers do.
     pub(super) containers: Vec<(String, ContainerFault)>,
     /// Which Jobs, and what their pods do.
@@ -91,6 +93,11 @@ impl Faults {
         })?;
         self.api[position].times -= 1;
         Some(self.api[position].clone())
+    }
+
+    /// Whether a call is never answered.
+    pub(super) fn hangs(&self, method: &str, path: &str) -> bool {
+        method != "GET" && self.hanging.iter().any(|part| path.contains(part.as_str()))
     }
 
     /// What a container of an image does.

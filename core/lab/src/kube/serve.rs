@@ -121,6 +121,11 @@ async fn answer(
             )));
         }
     }
+    let hangs =
+        front.state.lock().unwrap_or_else(PoisonError::into_inner).faults.hangs(&call.method, &call.path);
+    if hangs {
+        return std::future::pending().await;
+    }
     let answer = {
         let mut state = front.state.lock().unwrap_or_else(PoisonError::into_inner);
         if !state.quorum && call.path != "/version" {
