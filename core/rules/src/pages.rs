@@ -13,6 +13,18 @@ use crate::{
 /// The annotations by which Traefik serves an `Ingress` over TLS, also without `tls` in its `spec`, begin so.
 const TRAEFIK_TLS: &str = "traefik.ingress.kubernetes.io/router.tls";
 
+/// Kinds whose names are not read here: they lead requests somewhere, or make what does.
+const OTHER_ROUTES: [&str; 8] = [
+    "IngressRoute",
+    "IngressRouteTCP",
+    "HTTPRoute",
+    "GRPCRoute",
+    "TLSRoute",
+    "HTTPProxy",
+    "VirtualService",
+    "HelmChart",
+];
+
 /// A page of a public name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
@@ -22,18 +34,35 @@ pub struct Page {
     pub path: String,
     /// Whether it is served over TLS.
     pub secure: bool,
-    /// Whether a readiness probe asks for it. Of any other page nobody says that it exists.
-    pub is_declared: bool,
+    /// What the stack says of it.
+    pub known: Known,
+}
+
+/// What a stack says of a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Known {
+    /// A readiness probe asks for it.
+    Declared,
+    /// Something leads there, or may, but nobody says that the page exists.
+    Guessed,
+    /// Nothing leads there: who answers is the ingress controller.
+    Unrouted,
 }
 
 impl Page {
-    /// Whether an answer means that the name is served. A page for members, or for the edge alone, is there.
+    /// Whether an answer may mean that the name is served. A page for members, or for the edge alone, is there.
     pub fn is_served(&self, status: Option<u16>) -> bool {
         match status {
             Some(200..=399 | 401 | 403) => true,
-            Some(400..=499) => !self.is_declared,
+            Some(400..=499) => self.known == Known::Guessed,
             _ => false,
         }
+    }
+
+    /// Whether an answer says nothing: an application without this page gives it, and so does an ingress controller that
+    /// knows no such name.
+    pub fn is_in_doubt(&self, status: Option<u16>) -> bool {
+        status == Some(404) && self.known == Known::Guessed
     }
 }
 
@@ -72,7 +101,7 @@ pub fn front(objects: &[&Value], hosts: &[String], workload: Option<&Value>) -> 
         let paths = routes.iter().filter(leads).map(|route| (literal(route.prefix), route));
         let (path, route) = paths.min_by_key(|(path, _)| path.len())?;
         let secure = has_tls(route.ingress, host);
-        Some(Page { host: host.clone(), path: from_root(path), secure, is_declared: false })
+        Some(Page { host: host.clone(), path: from_root(path), secure, known: Known::Guessed })
     })
 }
 
@@ -90,11 +119,19 @@ fn page(objects: &[&Value], host: &str) -> Option<Page> {
         Some((route, path)) => (Some(route), path),
         None => (routes.first(), routes.first().map_or("/", |route| route.prefix)),
     };
+    let may_lead = |object: &&Value| OTHER_ROUTES.iter().any(|kind| object["kind"] == *kind);
+    let known = if best.is_some() {
+        Known::Declared
+    } else if leads_nowhere && !objects.iter().any(may_lead) {
+        Known::Unrouted
+    } else {
+        Known::Guessed
+    };
     Some(Page {
         host: host.to_owned(),
         path: from_root(path),
         secure: route.is_some_and(|route| has_tls(route.ingress, host)),
-        is_declared: best.is_some(),
+        known,
     })
 }
 
@@ -139,7 +176,7 @@ fn has_tls(ingress: &Value, host: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Page, front, hosts, leads_anywhere, pages};
+    use super::{Known, Page, front, hosts, leads_anywhere, pages};
 
     fn ingress(host: &str, path: &str, service: &str) -> Value {
         let path = json!({"path": path, "backend": {"service": {"name": service}}});
@@ -165,19 +202,19 @@ mod tests {
         let objects: Vec<&Value> = objects.iter().collect();
         assert_eq!(hosts(&objects), ["api.x", "old.x"]);
         assert!(leads_anywhere(&objects) && !leads_anywhere(&objects[3..]));
-        let page = |host: &str, path: &str, secure, is_declared| Page {
+        let page = |host: &str, path: &str, secure, known| Page {
             host: host.to_owned(),
             path: path.to_owned(),
             secure,
-            is_declared,
+            known,
         };
         let asked = pages(&objects, &["api.x".to_owned(), "old.x".to_owned(), "new.x".to_owned()]);
         assert_eq!(
             asked,
             [
-                page("api.x", "/api/health/", true, true),
-                page("old.x", "/v1", false, false),
-                page("new.x", "/", false, false)
+                page("api.x", "/api/health/", true, Known::Declared),
+                page("old.x", "/v1", false, Known::Guessed),
+                page("new.x", "/", false, Known::Unrouted)
             ]
         );
     }
@@ -272,17 +309,26 @@ mod tests {
     }
 
     #[test]
-    fn a_page_that_has_to_be_there_is_not_served_by_a_404() {
-        let page = |is_declared| Page { host: "a".into(), path: "/".into(), secure: false, is_declared };
-        for (status, declared, other) in [
-            (Some(200), true, true),
-            (Some(403), true, true),
-            (Some(404), false, true),
-            (Some(503), false, false),
-            (None, false, false),
-        ] {
-            let served = (page(true).is_served(status), page(false).is_served(status));
-            assert_eq!(served, (declared, other), "{status:?}");
+    fn a_route_whose_names_are_not_read_may_lead_anywhere() {
+        for (kind, known) in [("HTTPRoute", Known::Guessed), ("Middleware", Known::Unrouted)] {
+            let objects = [&ingress("api.x", "/", "api"), &json!({"kind": kind})];
+            assert_eq!(pages(&objects, &["new.x".to_owned()])[0].known, known, "{kind}");
         }
+    }
+
+    #[test]
+    fn a_page_that_has_to_be_there_is_not_served_by_a_404() {
+        let page = |known| Page { host: "a".into(), path: "/".into(), secure: false, known };
+        let all = [Known::Declared, Known::Guessed, Known::Unrouted].map(page);
+        for (status, expected) in [
+            (Some(200), [true; 3]),
+            (Some(403), [true; 3]),
+            (Some(404), [false, true, false]),
+            (Some(503), [false; 3]),
+            (None, [false; 3]),
+        ] {
+            assert_eq!(all.each_ref().map(|page| page.is_served(status)), expected, "{status:?}");
+        }
+        assert_eq!(all.each_ref().map(|page| page.is_in_doubt(Some(404))), [false, true, false]);
     }
 }

@@ -2,7 +2,7 @@
 
 use honey_lowering::full_name;
 use honey_model::{Diagnostic, codes};
-use honey_rules::pages::{Page, front, hosts, leads_anywhere};
+use honey_rules::pages::{Known, Page, front, hosts, leads_anywhere};
 use serde_json::Value;
 
 use super::workload::Workload;
@@ -37,7 +37,7 @@ pub async fn public_address(
         // What other kinds lead to is not known, but that they do.
         None => front(&objects, &names, None).or_else(|| {
             let host = names.first().filter(|_| leads_anywhere(&objects))?.clone();
-            Some(Page { host, path: "/".to_owned(), secure: false, is_declared: false })
+            Some(Page { host, path: "/".to_owned(), secure: false, known: Known::Guessed })
         }),
     };
     let Some(Page { host, path, secure, .. }) = page else {

@@ -70,7 +70,10 @@ mod tests {
         host::WebAnswer,
         probe::{Certificate, Validity},
     };
-    use honey_rules::{certificate::DAY, pages::Page};
+    use honey_rules::{
+        certificate::DAY,
+        pages::{Known, Page},
+    };
 
     use super::{Certificates, Served, judge};
 
@@ -84,7 +87,7 @@ mod tests {
         });
         Served {
             node: node.to_owned(),
-            page: Page { host, path: "/".to_owned(), secure: true, is_declared: true },
+            page: Page { host, path: "/".to_owned(), secure: true, known: Known::Declared },
             answer: WebAnswer { status: Some(200), certificate },
         }
     }

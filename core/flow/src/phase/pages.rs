@@ -7,7 +7,7 @@ use honey_lowering::full_name;
 use honey_model::State;
 use honey_ports::host::{WebAnswer, WebQuery};
 use honey_reach::wait::pause;
-use honey_rules::pages::{Page, hosts, leads_anywhere, pages};
+use honey_rules::pages::{Known, Page, hosts, leads_anywhere, pages};
 use serde_json::Value;
 
 use super::servers::{Server, nodes};
@@ -32,10 +32,26 @@ pub(crate) struct Served {
 impl Served {
     /// What is wrong with it, where the name is not served.
     pub(crate) fn problem(&self) -> Option<String> {
-        let (page, status) = (&self.page, self.answer.status);
-        let answer = status.map_or("nobody answers".to_owned(), |status| format!("HTTP {status}"));
-        (!page.is_served(status)).then(|| format!("{}: {}{}: {answer}", self.node, page.host, page.path))
+        (!self.page.is_served(self.answer.status)).then(|| self.describe())
     }
+
+    /// What came, where that does not say whether the name is served.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        self.page.is_in_doubt(self.answer.status).then(|| self.describe())
+    }
+
+    fn describe(&self) -> String {
+        let Self { node, page, answer } = self;
+        let answer = answer.status.map_or("nobody answers".to_owned(), |status| told(page, status));
+        format!("{node}: {}{}: {answer}", page.host, page.path)
+    }
+}
+
+/// An answer in words, with its reason where the stack shows one.
+pub(crate) fn told(page: &Page, status: u16) -> String {
+    let is_unrouted = status == 404 && page.known == Known::Unrouted;
+    let why = if is_unrouted { ", and no Ingress of the stack has this name" } else { "" };
+    format!("HTTP {status}{why}")
 }
 
 /// What all machines of an instance served.
@@ -81,9 +97,35 @@ pub(crate) fn edge_may_take_any(session: &Session) -> bool {
     session.config.dns.as_ref().is_some_and(|dns| dns.proxied) && !edge_is_strict(session)
 }
 
+/// Whether visitors come through an edge, and honey may ask it as they do.
+pub(crate) fn edge_can_be_asked(session: &Session) -> bool {
+    session.config.dns.as_ref().is_some_and(|dns| dns.proxied) && session.config.verify.edge
+}
+
+/// Whether the operator says under `[verify]` what a name has to answer.
+pub(crate) fn has_own_check(session: &Session, host: &str) -> bool {
+    let verify = &session.config.verify;
+    let urls = verify.http.iter().filter_map(|check| Some(check.url.split_once("://")?.1));
+    let addresses = urls.chain(verify.tcp.iter().map(|check| check.address.as_str()));
+    let mut hosts = addresses.filter_map(|address| address.split([':', '/', '?', '#']).next());
+    hosts.any(|one| one.eq_ignore_ascii_case(host))
+}
+
+/// The pages of [`visited`] as servers are asked for them. An edge may answer for a name by itself, as with a redirect: where
+/// it can be asked, its answer decides.
+pub(crate) fn public(session: &Session, state: &State, instance: &str) -> Vec<Page> {
+    let mut pages = visited(session, state, instance);
+    for page in &mut pages {
+        if page.known == Known::Unrouted && edge_can_be_asked(session) {
+            page.known = Known::Guessed;
+        }
+    }
+    pages
+}
+
 /// A page for each public name of an instance: those under `[dns]`, else those of its recorded objects. What is at rest there
 /// has none.
-pub(crate) fn public(session: &Session, state: &State, instance: &str) -> Vec<Page> {
+pub(crate) fn visited(session: &Session, state: &State, instance: &str) -> Vec<Page> {
     let objects: Vec<&Value> = objects::recorded(state, instance).collect();
     let mut names: Vec<String> = match &session.config.dns {
         Some(dns) => dns.names.iter().map(|name| full_name(name, &dns.zone)).collect(),
@@ -92,9 +134,12 @@ pub(crate) fn public(session: &Session, state: &State, instance: &str) -> Vec<Pa
     // What stands for any name is none that can be asked for.
     names.retain(|name| !name.contains('*'));
     let mut pages = pages(&objects, &names);
-    if edge_is_strict(session) {
-        for page in &mut pages {
-            page.secure = true;
+    let leads = leads_anywhere(&objects);
+    for page in &mut pages {
+        page.secure |= edge_is_strict(session);
+        // A name may be for something else than pages, or for what somebody else deploys.
+        if page.known == Known::Unrouted && (!leads || has_own_check(session, &page.host)) {
+            page.known = Known::Guessed;
         }
     }
     pages

@@ -87,6 +87,80 @@ async fn a_name_has_to_be_served_by_each_node_and_through_the_edge() {
     assert_eq!(outcomes(&shop, &names).await, [holds; 3]);
 }
 
+/// What visitors get from the edge.
+fn edge_answers(shop: &Shop, name: &str, status: u16) {
+    let answer = HttpAnswer { status, ..HttpAnswer::default() };
+    shop.world.probe.serve(&format!("https://{name}.shop.example/"), answer);
+}
+
+/// The operator checks a name himself.
+fn check_oneself(shop: &mut Shop, url: &str, status: u16) {
+    shop.config.verify.http = serde_json::from_value(json!([{ "url": url, "status": status }])).unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_site_that_refuses_its_visitors_does_not_pass() {
+    let (holds, doubtful, fails) = (Some(Outcome::Ok), Some(Outcome::Warning), Some(Outcome::Failed));
+    let mut shop = shop_with_stack();
+    serve_name(&shop, "north", &json!([]));
+    shop.host("north", 1).serves(403);
+    edge_answers(&shop, "www", 403);
+    assert_eq!(outcomes(&shop, &[ON_NODES, EDGE]).await, [holds, doubtful], "nobody declared the page");
+
+    let (about, labels) = (json!({ "name": "web", "namespace": "shop" }), json!({ "app": "web" }));
+    let container = json!({ "name": "web", "readinessProbe": { "httpGet": { "path": "/" } } });
+    let template = json!({ "metadata": { "labels": labels }, "spec": { "containers": [container] } });
+    for (version, kind, spec) in [
+        ("v1", "Service", json!({ "selector": labels })),
+        ("apps/v1", "Deployment", json!({ "template": template })),
+    ] {
+        record(
+            &shop,
+            "north",
+            &json!({ "apiVersion": version, "kind": kind, "metadata": about, "spec": spec }),
+        );
+    }
+    assert_eq!(outcomes(&shop, &[ON_NODES, EDGE]).await, [holds, fails], "a node is not the edge");
+    assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [Some(Outcome::Undeclared)], "no firewall is to blame");
+    edge_answers(&shop, "www", 401);
+    assert_eq!(outcomes(&shop, &[EDGE]).await, [holds], "members get in");
+    edge_answers(&shop, "www", 403);
+    check_oneself(&mut shop, "https://www.shop.example/", 403);
+    assert_eq!(outcomes(&shop, &[EDGE]).await, [doubtful], "it is meant so");
+
+    let at = Some("192.0.2.11".parse().unwrap());
+    let query = HttpQuery { url: "http://www.shop.example/".to_owned(), token: None, at };
+    shop.world.probe.serve_to(&query, HttpAnswer { status: 403, ..HttpAnswer::default() });
+    assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [holds], "it is for the edge alone");
+    shop.config.dns.as_mut().unwrap().proxied = false;
+    assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [doubtful], "visitors come straight");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_404_of_an_ingress_controller_is_no_success() {
+    let (open, fails) = (Some(Outcome::Undeclared), Some(Outcome::Failed));
+    let mut shop = shop_with_stack();
+    serve_name(&shop, "north", &json!([]));
+    shop.host("north", 1).serves(404);
+    for name in ["www", "old"] {
+        edge_answers(&shop, name, 404);
+        let at = Some("192.0.2.11".parse().unwrap());
+        let query = HttpQuery { url: format!("http://{name}.shop.example/"), token: None, at };
+        shop.world.probe.serve_to(&query, HttpAnswer { status: 404, ..HttpAnswer::default() });
+    }
+    let all = [ON_NODES, OUTSIDE, EDGE];
+    assert_eq!(outcomes(&shop, &all).await, [open; 3], "an application may have no such page");
+
+    shop.config.dns.as_mut().unwrap().names = vec!["old".to_owned()];
+    assert_eq!(outcomes(&shop, &all).await, [open, open, fails], "nothing has this name");
+    edge_answers(&shop, "old", 301);
+    assert_eq!(outcomes(&shop, &all).await, [open, open, Some(Outcome::Ok)], "the edge answers by itself");
+    shop.config.dns.as_mut().unwrap().proxied = false;
+    assert_eq!(outcomes(&shop, &all).await, [fails, fails, None]);
+    check_oneself(&mut shop, "https://old.shop.example:8443/health", 200);
+    assert_eq!(outcomes(&shop, &all).await, [open, open, None], "it is for something else");
+}
+
 /// A mailer, or a bot.
 #[tokio::test(start_paused = true)]
 async fn a_stack_of_one_singleton_is_healthy_and_a_stack_of_nothing_is_not() {

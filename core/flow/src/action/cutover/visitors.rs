@@ -6,7 +6,7 @@ use std::time::Duration;
 use honey_model::{Diagnostic, codes, text::listed};
 use honey_ports::capability::EdgeRanges;
 use honey_reach::clock::now_seconds;
-use honey_rules::edge::kept_out;
+use honey_rules::{edge::kept_out, pages::Known};
 
 use crate::{
     FlowError, Session,
@@ -76,7 +76,7 @@ pub(super) async fn ask(session: &Session, to: &str) -> Result<Visit, FlowError>
 
 /// Of a page that no readiness probe asks for nobody says that it works on a standby.
 fn served(asked: &Asked, warnings: &mut Vec<Diagnostic>) -> Result<String, String> {
-    let is_sure = |one: &&Served| one.page.is_declared || one.answer.status.is_none();
+    let is_sure = |one: &&Served| one.page.known == Known::Declared || one.answer.status.is_none();
     if let Some(problem) = asked.served.iter().filter(is_sure).find_map(Served::problem) {
         return Err(problem);
     }

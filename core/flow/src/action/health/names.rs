@@ -3,17 +3,17 @@
 
 use honey_model::{Check, Diagnostic, Outcome, State, codes};
 use honey_reach::clock::now_seconds;
-use honey_rules::pages::Page;
+use honey_rules::pages::{Known, Page};
 
 use super::{
     occasion::{Occasion, warned},
-    outside::{self, Outside},
+    outside::{self, Answer, Outside, in_doubt, refused},
 };
 use crate::{
     Session,
     phase::{
         certificates::{Certificates, judge},
-        pages::{self, Served},
+        pages::{self, Asked, Served},
     },
 };
 
@@ -38,25 +38,23 @@ pub(super) async fn ask(
     if !pages::lead_anywhere(state, instance) {
         return undeclared("the stack has no Ingress for the public names");
     }
-    let is_proxied = session.config.dns.as_ref().is_some_and(|dns| dns.proxied);
+    let visited = pages::visited(session, state, instance);
     let edge = async {
-        match without_edge(session, state.active.may_run_singletons(instance), occasion) {
-            Some(why) => Check::left_out(EDGE, why),
-            None => match through_the_edge(session, &public).await {
-                // The names may not have come round yet, or this machine does not get there.
-                (check, false) if occasion.is_change() => warned(check, instance),
-                (check, _) => check,
-            },
+        if let Some(why) = without_edge(session, state.active.may_run_singletons(instance), occasion) {
+            return (Check::left_out(EDGE, why), None);
         }
+        let Edge { check, gets_in, is_silent } = through_the_edge(session, &visited).await;
+        // The names may not have come round yet, or this machine does not get there.
+        (if is_silent && occasion.is_change() { warned(check, instance) } else { check }, Some(gets_in))
     };
     let on_nodes = Box::pin(pages::ask(session, state, instance, occasion.patience()));
     let outside = Box::pin(outside::check(session, instance, &public));
-    let (on_nodes, outside, edge) = futures::join!(on_nodes, outside, edge);
+    let (on_nodes, outside, (edge, gets_in)) = futures::join!(on_nodes, outside, edge);
     let (on_nodes, served) = match on_nodes {
-        Ok(asked) => (Check::judged(ON_NODES, codes::NAMES_NOT_SERVED, asked.verdict()), asked.served),
+        Ok(asked) => (on_each_node(&asked), asked.served),
         Err(why) => (Check::judged(ON_NODES, codes::CHECK_NOT_MADE, Err(why)), Vec::new()),
     };
-    let nodes_serve = on_nodes.outcome == Outcome::Ok;
+    let nodes_serve = on_nodes.outcome != Outcome::Failed;
     let mut checks = vec![on_nodes];
     if served.is_empty() {
         checks.push(Check::left_out(CERTIFICATES, "no node could be asked"));
@@ -67,12 +65,12 @@ pub(super) async fn ask(
     let outside = match outside {
         Outside::Judged(check) => check,
         Outside::Closed { why, in_reach } => {
-            let gets_in = match edge.outcome {
+            let gets_in = match gets_in {
                 // Where the nodes themselves serve the names, only a firewall can be in the way.
-                Outcome::Undeclared if nodes_serve && is_proxied && session.config.verify.edge => {
-                    through_the_edge(session, &public).await.0.outcome == Outcome::Ok
+                None if nodes_serve && pages::edge_can_be_asked(session) => {
+                    through_the_edge(session, &visited).await.gets_in
                 }
-                outcome => outcome == Outcome::Ok,
+                asked => asked == Some(true),
             };
             match gets_in {
                 true => outside::edge_alone(),
@@ -101,6 +99,13 @@ fn without_edge(session: &Session, leads: bool, occasion: Occasion<'_>) -> Optio
     }
 }
 
+fn on_each_node(asked: &Asked) -> Check {
+    match (asked.verdict(), asked.served.iter().find_map(Served::doubt)) {
+        (Ok(_), Some(doubt)) => in_doubt(ON_NODES, &doubt),
+        (verdict, _) => Check::judged(ON_NODES, codes::NAMES_NOT_SERVED, verdict),
+    }
+}
+
 fn certificates(found: Certificates) -> Check {
     match found {
         Certificates::NotUsed => Check::undeclared(CERTIFICATES, "no Ingress has TLS for a public name"),
@@ -115,22 +120,62 @@ fn certificates(found: Certificates) -> Check {
     }
 }
 
-/// Each name as its visitors ask for it: by the public DNS, over TLS. Beside it whether the edge itself gave a wrong answer.
-async fn through_the_edge(session: &Session, pages: &[Page]) -> (Check, bool) {
-    let probe = session.ports.probe.as_ref();
-    let asked = pages.iter().map(async |page| {
-        let url = format!("https://{}{}", page.host, page.path);
-        match probe.http(&url).await {
-            Ok(answer) if page.is_served(Some(answer.status)) => None,
-            Ok(answer) => Some((format!("{url}: HTTP {}", answer.status), true)),
-            Err(fault) => Some((fault.message, false)),
+/// What came through the edge.
+struct Edge {
+    check: Check,
+    /// Whether it reaches the servers, whoever is let in there.
+    gets_in: bool,
+    /// All that is wrong is that nothing came.
+    is_silent: bool,
+}
+
+/// Each name as its visitors ask for it: by the public DNS, over TLS.
+async fn through_the_edge(session: &Session, pages: &[Page]) -> Edge {
+    let asked = pages.iter().map(|page| visit(session, page));
+    let (mut answers, mut problems) = (Vec::new(), Vec::new());
+    let (mut gets_in, mut is_wrong) = (true, false);
+    for answer in futures::future::join_all(asked).await {
+        match answer {
+            Ok(answer) if answer.page.is_served(Some(answer.status)) => answers.push(answer),
+            Ok(answer) => {
+                gets_in &= answer.page.known == Known::Unrouted && answer.status == 404;
+                is_wrong = true;
+                problems.push(answer.text);
+            }
+            Err(why) => {
+                gets_in = false;
+                problems.push(why);
+            }
         }
-    });
-    let (problems, answered): (Vec<String>, Vec<bool>) =
-        futures::future::join_all(asked).await.into_iter().flatten().unzip();
-    let found =
-        if problems.is_empty() { Ok(format!("{} answer", pages.len())) } else { Err(problems.join("; ")) };
-    (Check::judged(EDGE, codes::CHECK_FAILED, found), answered.contains(&true))
+    }
+    let check = if problems.is_empty() {
+        let_in(session, &answers)
+    } else {
+        Check::judged(EDGE, codes::CHECK_FAILED, Err(problems.join("; ")))
+    };
+    Edge { check, gets_in, is_silent: !problems.is_empty() && !is_wrong }
+}
+
+async fn visit<'a>(session: &Session, page: &'a Page) -> Result<Answer<'a>, String> {
+    let url = format!("https://{}{}", page.host, page.path);
+    let status = session.ports.probe.http(&url).await.map_err(|fault| fault.message)?.status;
+    Ok(Answer { page, status, text: format!("{url}: {}", pages::told(page, status)) })
+}
+
+/// What answers come to of which none is an error. Who is asked for a password has got in; who gets a 403 has not.
+fn let_in(session: &Session, answers: &[Answer<'_>]) -> Check {
+    let forbidden: Vec<&Answer<'_>> = answers.iter().filter(|one| one.status == 403).collect();
+    if !forbidden.is_empty() {
+        let is_for_all =
+            |page: &Page| page.known == Known::Declared && !pages::has_own_check(session, &page.host);
+        let fails = forbidden.iter().any(|one| is_for_all(one.page));
+        let texts: Vec<&str> = forbidden.iter().map(|one| one.text.as_str()).collect();
+        return refused(EDGE, &texts.join("; "), if fails { Outcome::Failed } else { Outcome::Warning });
+    }
+    match answers.iter().find(|one| one.page.is_in_doubt(Some(one.status))) {
+        Some(one) => in_doubt(EDGE, &one.text),
+        None => Check::ok(EDGE, format!("{} answer", answers.len())),
+    }
 }
 
 #[cfg(test)]
@@ -142,7 +187,7 @@ mod tests {
     };
     use honey_rules::certificate::DAY;
 
-    use super::{Page, certificates, judge};
+    use super::{Known, Page, certificates, judge};
     use crate::phase::pages::Served;
 
     #[test]
@@ -153,7 +198,7 @@ mod tests {
             let certificate = Some(Certificate { names: vec![host.clone()], valid, self_signed: false });
             let served = Served {
                 node: "north/node-1".to_owned(),
-                page: Page { host, path, secure: true, is_declared: false },
+                page: Page { host, path, secure: true, known: Known::Guessed },
                 answer: WebAnswer { status: Some(200), certificate },
             };
             let check = certificates(judge(&[served], false, 0));

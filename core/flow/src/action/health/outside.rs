@@ -4,14 +4,17 @@
 use std::net::{IpAddr, SocketAddr};
 
 use honey_config::schema::WebAccess;
-use honey_model::{Check, Diagnostic, codes, network::is_inner};
-use honey_ports::probe::HttpQuery;
+use honey_model::{Check, Diagnostic, Outcome, codes, network::is_inner};
+use honey_ports::probe::{HttpAnswer, HttpQuery};
 use honey_reach::{connect::Machine, kubeconfig::API_PORT};
 use honey_rules::pages::Page;
 
 use crate::{
     Session,
-    phase::servers::{Server, servers},
+    phase::{
+        pages::told,
+        servers::{Server, servers},
+    },
 };
 
 const OUTSIDE: &str = "public names from outside";
@@ -38,6 +41,14 @@ pub(super) enum Outside {
     },
 }
 
+/// What this machine got for a page.
+pub(super) struct Answer<'a> {
+    pub(super) page: &'a Page,
+    pub(super) status: u16,
+    /// Who was asked for what, and what came.
+    pub(super) text: String,
+}
+
 /// Asks every server for every name, side by side. Takes 20 seconds at most. Agents are not asked: names lead to
 /// the servers.
 pub(super) async fn check(session: &Session, instance: &str, pages: &[Page]) -> Outside {
@@ -61,18 +72,47 @@ pub(super) async fn check(session: &Session, instance: &str, pages: &[Page]) -> 
     if reached.is_empty() {
         return Outside::Judged(Check::left_out(OUTSIDE, "no server has a public address"));
     }
-    let asked =
-        reached.iter().flat_map(|server| pages.iter().map(move |page| problem(session, server, page)));
+    let asked = reached.iter().flat_map(|server| pages.iter().map(move |page| answer(session, server, page)));
     let answers = futures::future::join_all(asked).await;
     let is_closed = answers.iter().all(Result::is_err);
-    match answers.into_iter().find_map(|answer| answer.unwrap_or_else(Some)) {
+    let problem = answers.iter().find_map(|answer| match answer {
+        Ok(answer) => (!answer.page.is_served(Some(answer.status))).then(|| answer.text.clone()),
+        Err(why) => Some(why.clone()),
+    });
+    match problem {
         Some(why) if is_closed => Outside::Closed { why, in_reach: in_reach(session, &servers).await },
         Some(why) => Outside::Judged(not_served(session, why)),
         None => {
             let text = format!("{} names on {} servers", pages.len(), reached.len());
-            Outside::Judged(Check::ok(OUTSIDE, text))
+            let come_straight = session.config.dns.as_ref().is_some_and(|dns| !dns.proxied);
+            let answers = || answers.iter().flatten();
+            Outside::Judged(if let Some(one) = answers().find(|one| come_straight && one.status == 403) {
+                refused(OUTSIDE, &one.text, Outcome::Warning)
+            } else if let Some(one) = answers().find(|one| one.page.is_in_doubt(Some(one.status))) {
+                in_doubt(OUTSIDE, &one.text)
+            } else {
+                Check::ok(OUTSIDE, text)
+            })
         }
     }
+}
+
+/// A 404 that the application may have given, or the ingress controller.
+pub(super) fn in_doubt(subject: &str, asked: &str) -> Check {
+    let text = format!("a page that has to be there, by a readiness probe behind an Ingress: {asked}");
+    Check::undeclared(subject, &text)
+}
+
+/// Somebody who comes as visitors do gets a 403. `outcome` is a failure, or else a warning.
+pub(super) fn refused(subject: &str, asked: &str, outcome: Outcome) -> Check {
+    let text = format!("visitors may all be refused: {asked}");
+    let help = "an allow list refuses everybody where Traefik does not see who calls; where this machine is meant to be \
+                refused, a check of that name under [[verify.http]] with `status = 403` keeps it a warning";
+    let finding = match outcome {
+        Outcome::Failed => Diagnostic::error(codes::CHECK_FAILED, text),
+        _ => Diagnostic::warning(codes::CHECK_FAILED, text),
+    };
+    Check::found(subject, finding.with_help(help))
 }
 
 /// Nobody else is to get in.
@@ -113,21 +153,23 @@ pub(super) fn public_address(machine: &Machine) -> Option<IpAddr> {
     all.filter(|address| !is_inner(address)).find_map(|address| address.parse().ok())
 }
 
-/// Why a server does not serve a page; none where it does.
+/// What a server answers for a page.
 ///
 /// # Errors
-/// The same where it does not even take a connection.
-async fn problem(
+/// Where it does not even take a connection.
+async fn answer<'a>(
     session: &Session,
     (server, address): &(String, IpAddr),
-    page: &Page,
-) -> Result<Option<String>, String> {
+    page: &'a Page,
+) -> Result<Answer<'a>, String> {
     let scheme = if page.secure { "https" } else { "http" };
     let url = format!("{scheme}://{}{}", page.host, page.path);
     let query = HttpQuery { url, token: None, at: Some(*address) };
     match session.ports.probe.ask(&query).await {
-        Ok(answer) if page.is_served(Some(answer.status)) => Ok(None),
-        Ok(answer) => Ok(Some(format!("{server} ({address}): {}: HTTP {}", query.url, answer.status))),
+        Ok(HttpAnswer { status, .. }) => {
+            let text = format!("{server} ({address}): {}: {}", query.url, told(page, status));
+            Ok(Answer { page, status, text })
+        }
         Err(fault) => Err(format!("{server} ({address}): {}", fault.message)),
     }
 }

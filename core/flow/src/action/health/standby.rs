@@ -11,7 +11,7 @@ use honey_model::{
 };
 use honey_ports::probe::{HttpAnswer, HttpQuery};
 use honey_reach::{clock::now_seconds, wait::pause};
-use honey_rules::pages::Page;
+use honey_rules::pages::{Known, Page};
 use tokio::time::Instant;
 
 use super::{addresses::judge, outside::public_address};
@@ -80,7 +80,7 @@ fn page_of(url: &str, public: &[Page], is_proxied: bool) -> Option<Page> {
     let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
     // A machine is asked for nothing else.
     let is_plain = path.bytes().all(|byte| byte.is_ascii_graphic());
-    is_plain.then(|| Page { host: known.host.clone(), path, secure, is_declared: true })
+    is_plain.then(|| Page { host: known.host.clone(), path, secure, known: Known::Declared })
 }
 
 /// Each node tells the status that it serves. The text is read from outside: where no server lets this machine in, what is
@@ -134,12 +134,12 @@ async fn from_outside(
 
 #[cfg(test)]
 mod tests {
-    use super::{Page, page_of};
+    use super::{Known, Page, page_of};
 
     #[test]
     fn only_a_page_of_a_public_name_is_asked_and_as_it_reaches_the_nodes() {
         let host = "www.shop.example".to_owned();
-        let public = [Page { host, path: "/".to_owned(), secure: false, is_declared: false }];
+        let public = [Page { host, path: "/".to_owned(), secure: false, known: Known::Guessed }];
         for (url, is_proxied, expected) in [
             ("https://WWW.shop.example/health?deep#top", false, Some((true, "/health?deep"))),
             ("https://www.shop.example/health", true, Some((false, "/health"))),
