@@ -53,7 +53,7 @@ fn judge(answer: &HttpAnswer) -> Check {
         (200, Some(0)) => missing("their store has none of this cluster from the last 5 minutes".to_owned()),
         (200, Some(count)) => Check::ok(METRICS, format!("{count} series in the last 5 minutes")),
         // Whoever writes there may not be allowed to read.
-        (status @ 400..=499, _) => {
+        (status @ (401 | 403), _) => {
             let text = format!("nobody can tell whether they arrive: their store answers HTTP {status}");
             let help = "give the cluster a token that may read there, too";
             Check::found(METRICS, Diagnostic::warning(codes::CHECK_NOT_MADE, text).with_help(help))
@@ -86,6 +86,8 @@ mod tests {
         assert_eq!(judged(200, "[]"), Outcome::Failed, "nothing passes by finding nothing");
         assert_eq!(judged(200, "sign in"), Outcome::Failed);
         assert_eq!(judged(403, some), Outcome::Warning);
+        assert_eq!(judged(401, some), Outcome::Warning);
+        assert_eq!(judged(404, some), Outcome::Failed, "no store is at that address");
         assert_eq!(judged(502, some), Outcome::Failed);
     }
 }
