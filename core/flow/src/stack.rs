@@ -31,6 +31,7 @@ pub(crate) mod start_fence;
 pub(crate) mod undefined;
 pub(crate) mod unguarded;
 pub(crate) mod unmade;
+pub(crate) mod unseen_callers;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use honey_model::{Address, Resource};
+use honey_rules::callers::sees_callers;
 use serde_json::{Value, json};
 
 use super::{Lowering, cluster::kubeconfig_output, own};
@@ -48,11 +49,6 @@ impl Lowering<'_> {
         let address = public_service_address(instance);
         self.add(Resource { after, ..own(address, KUBE_OBJECT, &desired, "stack") });
     }
-}
-
-/// Whether the values for Traefik's chart have traffic stay on the node where it arrives, however they are quoted.
-fn sees_callers(settings: &Value) -> bool {
-    settings["spec"].to_string().replace(['"', '\\'], "").contains("externalTrafficPolicy: Local")
 }
 
 fn service(public: &[Deferred<String>]) -> Value {

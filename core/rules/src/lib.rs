@@ -9,6 +9,7 @@ pub mod annotations;
 pub mod apart;
 pub mod autoscaler;
 pub mod budget;
+pub mod callers;
 pub mod certificate;
 pub mod cut_off;
 pub mod doubles;

@@ -6,6 +6,7 @@ mod adopt;
 mod advice;
 mod any_change;
 mod apply;
+mod callers;
 mod catalogue;
 mod chaos;
 mod crash;

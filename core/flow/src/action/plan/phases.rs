@@ -21,7 +21,7 @@ use crate::{
         size, strays, strict_edge, taken, taken_out, unshown_certificate,
     },
     revision,
-    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, undefined, unmade},
+    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, undefined, unmade, unseen_callers},
     while_off,
 };
 
@@ -129,6 +129,7 @@ impl<'a> Phases<'a> {
         diagnostics.extend(old_traefik::check(session, instance, desired, state).await);
         diagnostics.extend(undefined::check(session, instance, desired, state).await);
         diagnostics.extend(cut_off::check(&session.config, instance, desired));
+        diagnostics.extend(unseen_callers::check(&session.config, instance, desired));
         diagnostics.extend(own_registry::check(&session.config, instance, desired));
         diagnostics.extend(ipv4_only::check(&session.config, instance, desired, observed));
         diagnostics.extend(another_vendor::refuse(instance, desired, observed, state));

@@ -1,0 +1,75 @@
+//! Whether the Traefik of k3s sees who calls, and what counts on that. Pure.
+
+use honey_model::kubernetes::group_of;
+use serde_json::Value;
+
+use crate::object::title;
+
+/// Whether the values for Traefik's chart have traffic stay on the node where it arrives.
+pub fn sees_callers(settings: &Value) -> bool {
+    says(settings, "externalTrafficPolicy: Local")
+}
+
+/// The middlewares of a stack that go by the caller's address, where nothing in it has Traefik learn that.
+pub fn blind(objects: &[&Value]) -> Vec<String> {
+    let is_for_traefik =
+        |one: &&Value| one["kind"] == "HelmChartConfig" && one["metadata"]["name"] == "traefik";
+    let settings = objects.iter().copied().find(is_for_traefik).unwrap_or(&Value::Null);
+    let other_ways = ["hostNetwork: true", "hostPort:", "proxyProtocol"];
+    if sees_callers(settings) || other_ways.iter().any(|way| says(settings, way)) {
+        return Vec::new();
+    }
+    let believes_headers = says(settings, "forwardedHeaders");
+    let blind = objects.iter().copied().filter(|one| goes_by_address(one, believes_headers));
+    blind.map(title).collect()
+}
+
+/// Whether the values have this text, however they are quoted.
+fn says(settings: &Value, text: &str) -> bool {
+    settings["spec"].to_string().replace(['"', '\\'], "").contains(text)
+}
+
+/// Whether it is a middleware that goes by the address which a connection comes from.
+fn goes_by_address(object: &Value, believes_headers: bool) -> bool {
+    let group = group_of(object["apiVersion"].as_str().unwrap_or_default());
+    if object["kind"] != "Middleware" || !group.starts_with("traefik.") {
+        return false;
+    }
+    let spec = &object["spec"];
+    let reads_header = |rule: &Value| believes_headers && rule["ipStrategy"].is_object();
+    let lists = [&spec["ipAllowList"], &spec["ipWhiteList"]];
+    let source = &spec["rateLimit"]["sourceCriterion"];
+    let counts_otherwise =
+        source["requestHeaderName"].is_string() || source["requestHost"] == true || reads_header(source);
+    lists.into_iter().any(|list| list.is_object() && !reads_header(list))
+        || (spec["rateLimit"].is_object() && !counts_otherwise)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::blind;
+
+    fn is_blind(spec: &Value, values: &str) -> bool {
+        let middleware = json!({ "apiVersion": "traefik.io/v1alpha1", "kind": "Middleware", "spec": spec });
+        let settings = json!({ "kind": "HelmChartConfig", "metadata": { "name": "traefik" },
+            "spec": { "valuesContent": values } });
+        !blind(&[&middleware, &settings]).is_empty()
+    }
+
+    #[test]
+    fn what_goes_by_addresses_needs_a_traefik_that_learns_them() {
+        let headers = "ports: { web: { forwardedHeaders: { insecure: true } } }";
+        let list = json!({ "ipAllowList": { "sourceRange": ["192.0.2.0/24"] } });
+        for spec in [list, json!({ "rateLimit": { "average": 5 } })] {
+            assert!(is_blind(&spec, "") && is_blind(&spec, headers), "{spec}");
+            assert!(!is_blind(&spec, "service: { spec: { externalTrafficPolicy: \"Local\" } }"), "{spec}");
+            assert!(!is_blind(&spec, "hostNetwork: true"), "{spec}");
+        }
+        let forwarded = json!({ "ipAllowList": { "ipStrategy": { "depth": 1 } } });
+        assert!(is_blind(&forwarded, "") && !is_blind(&forwarded, headers));
+        let by_token = json!({ "rateLimit": { "sourceCriterion": { "requestHeaderName": "Token" } } });
+        assert!(!is_blind(&by_token, "") && !is_blind(&json!({ "stripPrefix": {} }), ""));
+    }
+}
