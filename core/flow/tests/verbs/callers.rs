@@ -1,6 +1,9 @@
 //! What a plan has Traefik know of who calls.
 
+use honey_catalogue::Catalogue;
 use honey_flow::action::plan::Planned;
+use honey_model::Address;
+use serde_json::json;
 
 use crate::{
     secrets::{SecretStack, generated},
@@ -35,4 +38,47 @@ async fn an_allow_list_is_warned_of_until_traefik_sees_who_calls() {
     let warning = told(planned_with(&stack, "office.yaml", ALLOW_LIST).await).unwrap();
     assert!(warning.summary.ends_with("Middleware/office"), "{warning:?}");
     assert!(told(planned_with(&stack, "traefik.yaml", SETTINGS).await).is_none());
+}
+
+/// Two files of the stack that comes with honey, and the parameters that they read.
+const SHIPPED: [&str; 2] = ["ingress-controller.yaml", "middlewares.yaml"];
+const CATALOGUE: &str = r#"
+name = "shop"
+[parameters]
+namespace = { type = "string", description = "Where" }
+proxied = { type = "boolean", description = "Whether there is an edge", default = false }
+client_addresses = { type = "boolean", description = "Whether callers are seen", default = true }
+edge_ranges = { type = "list", description = "The edge", default = ["192.0.2.0/24"] }
+[[phases]]
+name = "all"
+files = ["ingress-controller.yaml", "middlewares.yaml", "app.yaml", "token.yaml"]
+"#;
+
+#[tokio::test(start_paused = true)]
+async fn the_edge_is_believed_and_let_in_by_the_ranges_that_its_vendor_names() {
+    let stack = SecretStack::new(generated()).await;
+    let shipped = Catalogue::built_in("honeydue").unwrap();
+    for (file, text) in shipped.texts().filter(|(file, _)| SHIPPED.contains(file)) {
+        std::fs::write(stack.folder.path().join(file), text).unwrap();
+    }
+    for file in ["app.yaml", "token.yaml"].map(|name| stack.folder.path().join(name)) {
+        let text = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(file, text.replace("\nmetadata: { name: ", "\nmetadata: { namespace: shop, name: "))
+            .unwrap();
+    }
+    stack.shop.names.set_edge(&["203.0.113.0/24"]);
+    let resources = planned_with(&stack, "catalogue.toml", CATALOGUE).await.desired.resources;
+    let spec = |object: &str| {
+        let address = Address::new(&format!("north/kube/{object}")).unwrap();
+        resources[&address].desired["object"]["spec"].clone()
+    };
+    assert_eq!(
+        spec("shop/Middleware/cloudflare-only")["ipAllowList"]["sourceRange"],
+        json!(["203.0.113.0/24"])
+    );
+    let settings = spec("kube-system/HelmChartConfig/traefik");
+    let values = settings["valuesContent"].as_str().unwrap();
+    let is_trusted = |line: &&str| line.contains("trustedIPs") && line.contains("203.0.113.0/24");
+    assert_eq!(values.lines().filter(is_trusted).count(), 2, "on both ports: {values}");
+    assert!(!values.contains("192.0.2.0/24"), "{values}");
 }
