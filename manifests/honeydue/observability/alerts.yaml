@@ -21,8 +21,9 @@ data:
             for: 10m
             annotations:
               summary: "{% raw %}{{ $labels.node }} has {{ $value | humanizePercentage }} of its disk left{% endraw %}"
+          # A standby counts 0. Where no cluster tells of a worker at all, none is known to run.
           - alert: WorkerNotOnce
-            expr: sum(kube_deployment_status_replicas_ready{deployment="worker",namespace={{ namespace | yaml }},{{ everywhere }}}) != 1
+            expr: (sum(kube_deployment_status_replicas_ready{deployment="worker",namespace={{ namespace | yaml }},{{ everywhere }}}) or vector(0)) != 1
             for: 10m
             annotations:
               summary: "{% raw %}{{ $value }} workers run, over all clusters{% endraw %}"

@@ -59,6 +59,13 @@ fn people_are_told_that_a_second_worker_runs() {
         let change = |flag: String, (from, to): &(&str, &str)| flag.replace(*from, to);
         flags.map(|flag| changes.iter().fold(flag.replace("=/", &format!("={folder}/")), change)).collect()
     };
+    let tell_of_two = || curl(&["--data-binary", DOUBLED, &format!("{figures}/api/v1/import/prometheus")]);
+    // Or the first message would be that no worker runs.
+    until("the store knows of the workers", || {
+        tell_of_two();
+        let found = curl(&[&format!("{figures}/api/v1/query?query=kube_deployment_status_replicas_ready")]);
+        if found.contains("worker") { Ok(()) } else { Err(found) }
+    });
     let [vmalert, alertmanager] = honey_parts::alerting().unwrap();
     let told = serve(&alertmanager, |port| flags(1, &[("=:9093", format!("=127.0.0.1:{port}").as_str())]));
     let judge = serve(&vmalert, |port| {
@@ -69,9 +76,7 @@ fn people_are_told_that_a_second_worker_runs() {
     });
 
     until("a message comes", || {
-        let import = format!("{figures}/api/v1/import/prometheus");
-        let curl = ["--silent", "--noproxy", "*", "--data-binary", DOUBLED, &import];
-        assert!(Command::new("curl").args(curl).status().unwrap().success());
+        tell_of_two();
         let Ok(message) = messages.try_recv() else { return Err(format!("{}{}", judge.log(), told.log())) };
         let is_whole = ["firing: WorkerNotOnce", "2 workers run, over all clusters"]
             .iter()
@@ -91,6 +96,13 @@ fn stack(store: &str) -> Vec<Value> {
     ]);
     let rendered = Catalogue::built_in("honeydue").unwrap().render(&parameters).unwrap();
     rendered.into_iter().map(|one| one.object).collect()
+}
+
+/// What a page says, by curl's arguments.
+fn curl(arguments: &[&str]) -> String {
+    let output = Command::new("curl").args(["--silent", "--noproxy", "*"]).args(arguments).output().unwrap();
+    assert!(output.status.success(), "{arguments:?}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 fn write(home: &Path, name: &str, text: &str) {

@@ -1,9 +1,9 @@
 //! What is known of the stack that comes with honey: a real vmagent collects it with the stack's own settings, and each
-//! query of the stack's dashboards finds something in what arrived. So does each alert, of which the one about the worker
-//! is made to hold.
+//! query of the stack's dashboards finds something in what arrived. So does each alert, and each is made to hold.
 //!
 //! The nodes' figures are node-exporter's, the edge's are Traefik's, and the api's its own: of requests that it answered.
-//! Only what kube-state-metrics would say is written down: it is not to be had here. Logs are asked for in `logs.rs`.
+//! Only what kube-state-metrics and the worker would say is written down: neither is to be had here. Logs are asked for in
+//! `logs.rs`.
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
@@ -11,6 +11,8 @@
 mod panels;
 #[path = "observability/targets.rs"]
 mod targets;
+#[path = "observability/troubles.rs"]
+mod troubles;
 
 use std::{collections::BTreeMap, process::Command};
 
@@ -21,6 +23,7 @@ use honey_rules::metrics::{query, series};
 use panels::{ask, find, panels};
 use serde_json::{Value, json};
 use targets::{Home, Targets, flags, have_workers, named, serve};
+use troubles::{NOW, TROUBLES};
 
 #[test]
 fn every_query_of_the_dashboards_finds_what_vmagent_collects() {
@@ -55,7 +58,10 @@ fn every_query_of_the_dashboards_finds_what_vmagent_collects() {
         let parts = [" < ", " > ", " != "].iter().find_map(|limit| expression.rsplit_once(limit));
         (name.clone(), parts.unwrap().0.to_owned())
     });
-    let panels: Vec<(String, String)> = panels("prometheus").into_iter().chain(values).collect();
+    let queues = r#"asynq_queue_size{job="worker",service="worker",pod="worker",node="node-1"}"#;
+    let options = [("worker_metrics".to_owned(), queues.to_owned())];
+    let panels: Vec<(String, String)> =
+        panels("prometheus").into_iter().chain(values).chain(options).collect();
     have_workers(&home, 1);
     until("every panel and every alert shows something", || {
         for page in targets.pages() {
@@ -73,7 +79,9 @@ fn every_query_of_the_dashboards_finds_what_vmagent_collects() {
         find(&figures, expression);
     }
     let doubled = &alerts["WorkerNotOnce"];
-    assert!(find(&figures, doubled).is_empty(), "one worker is as it should be");
+    until("one worker is as it should be", || {
+        if find(&figures, doubled).is_empty() { Ok(()) } else { Err(agent.log()) }
+    });
     until("a second worker is told of", || {
         have_workers(&home, 2);
         if find(&figures, doubled).is_empty() { Err(agent.log()) } else { Ok(()) }
@@ -95,6 +103,38 @@ fn every_query_of_the_dashboards_finds_what_vmagent_collects() {
     assert!(Command::new("sh").args(["-c", &probe]).status().unwrap().success(), "{probe}");
 }
 
+#[test]
+fn each_alert_holds_in_its_own_trouble_and_none_while_all_is_well() {
+    let home = Home::new();
+    let [_, store, _] = honey_parts::metrics().unwrap();
+    let store = serve(&store, |port| {
+        let data = format!("-storageDataPath={}", home.path("store").display());
+        vec![format!("-httpListenAddr=127.0.0.1:{port}"), data, "-retentionPeriod=100y".to_owned()]
+    });
+    let address = format!("http://127.0.0.1:{}", store.port);
+    let alerts = alerts(&stack(&store));
+    for name in alerts.keys() {
+        assert!(TROUBLES.iter().any(|(alert, ..)| alert == name), "nothing makes {name} hold");
+    }
+
+    // A label keeps the cases apart: the store adds it to what comes, and to what is asked.
+    let cases = || [("", "", "")].into_iter().chain(TROUBLES).enumerate();
+    for (case, (_, from, to)) in cases() {
+        let labels = format!("extra_label=case={case}&extra_label=environment=prod");
+        let import = format!("{address}/api/v1/import/prometheus?timestamp={}000&{labels}", NOW - 10);
+        assert_eq!(ask(&["--data-binary", &troubles::figures(from, to), &import]), "");
+    }
+    until("each case has its alert and no other", || {
+        ask(&[&format!("{address}/internal/force_flush")]);
+        cases().try_for_each(|(case, (alert, _, to))| {
+            let figures = format!("{address}/api/v1/query?nocache=1&time={NOW}&extra_label=case={case}");
+            let holding = alerts.iter().filter(|(_, expression)| !find(&figures, expression).is_empty());
+            let holding = holding.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
+            if holding == alert { Ok(()) } else { Err(format!("with `{to}`: [{holding}], not [{alert}]")) }
+        })
+    });
+}
+
 /// The stack as honey renders it. What it collects goes to this store.
 fn stack(store: &Server) -> Vec<Value> {
     let image = "registry.example.com/app:1";
@@ -102,6 +142,7 @@ fn stack(store: &Server) -> Vec<Value> {
         ("cluster_label".to_owned(), json!("test")),
         ("images".to_owned(), json!({ "api": image, "web": image, "admin": image, "worker": image })),
         ("given_secrets".to_owned(), json!(["alert-webhook"])),
+        ("worker_metrics".to_owned(), json!(true)),
         ("metrics_url".to_owned(), json!(format!("http://127.0.0.1:{}/api/v1/write", store.port))),
     ]);
     let rendered = Catalogue::built_in("honeydue").unwrap().render(&parameters).unwrap();

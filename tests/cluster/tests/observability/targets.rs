@@ -23,6 +23,9 @@ kube_node_status_condition{node="node-1",condition="Ready",status="true"} 1
 kube_pod_container_status_restarts_total{namespace="honeydue",pod="worker-1",container="worker"} 0
 "#;
 
+/// What a worker says of its queues.
+const QUEUES: &str = "# TYPE asynq_queue_size gauge\nasynq_queue_size{queue=\"default\"} 3\n";
+
 /// How a pod's kubelet would show it.
 const RUNS: &str = r#"{ "status": { "phase": "Running", "podIP": "127.0.0.1" } }"#;
 
@@ -65,6 +68,7 @@ pub(crate) fn flags(workload: &Value, changes: &[(&str, &str)]) -> Vec<String> {
 /// The programs.
 pub(crate) struct Targets {
     api: Server,
+    worker: Server,
     state: Server,
     nodes: Server,
     edge: Server,
@@ -77,14 +81,16 @@ pub(crate) struct Targets {
 impl Targets {
     /// Starts them: the nodes' with the stack's own flags.
     pub(crate) fn start(home: &Home, exporter: &Path, stack: &[Value]) -> Self {
-        home.write("state/own.prom", "");
-        let state = serve(exporter, |port| {
-            vec![
-                format!("--web.listen-address=127.0.0.1:{port}"),
-                "--collector.disable-defaults".to_owned(),
-                "--collector.textfile".to_owned(),
-                format!("--collector.textfile.directory={}", home.path("state").display()),
-            ]
+        let [state, worker] = [("state", ""), ("worker", QUEUES)].map(|(folder, text)| {
+            home.write(&format!("{folder}/own.prom"), text);
+            serve(exporter, |port| {
+                vec![
+                    format!("--web.listen-address=127.0.0.1:{port}"),
+                    "--collector.disable-defaults".to_owned(),
+                    "--collector.textfile".to_owned(),
+                    format!("--collector.textfile.directory={}", home.path(folder).display()),
+                ]
+            })
         });
         let nodes = serve(exporter, |port| {
             let own = format!("=127.0.0.1:{port}");
@@ -109,7 +115,7 @@ impl Targets {
         });
         let stores =
             (Postgres::start().unwrap(), S3::start().unwrap(), Redis::start("127.0.0.2", "").unwrap());
-        Self { api: start_api(&stores), state, nodes, edge, web, _stores: stores }
+        Self { api: start_api(&stores), worker, state, nodes, edge, web, _stores: stores }
     }
 
     /// Pages of the edge and the api. The last one fails.
@@ -129,6 +135,7 @@ impl Targets {
         });
         let pods = [
             pod(named(stack, "Deployment", "api"), &self.api),
+            pod(named(stack, "Deployment", "worker"), &self.worker),
             pod(named(stack, "DaemonSet", "node-exporter"), &self.nodes),
             pod(&traefik, &self.edge),
         ];
