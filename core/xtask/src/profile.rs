@@ -150,6 +150,9 @@ impl Profile {
             let costs: Vec<String> = costs.iter().map(ToString::to_string).collect();
             eprintln!("programs that tests run beside honey: {}", costs.join(", "));
         }
+        if self == Self::Drill {
+            eprintln!("{}", of_the_drill(&honey_parts::ensure_for_drill()));
+        }
         Ok(())
     }
 
@@ -157,6 +160,17 @@ impl Profile {
     fn all() -> impl Iterator<Item = Self> {
         Self::value_variants().iter().rev().copied()
     }
+}
+
+/// What the drill's own programs cost. One that cannot be had gets a line: its tests fail, and the others run.
+fn of_the_drill(programs: &[Result<Cost, honey_parts::Failure>]) -> String {
+    let costs: Vec<String> = programs.iter().flatten().map(ToString::to_string).collect();
+    let mut lines = vec![format!("programs of the drill: {}", costs.join(", "))];
+    for failure in programs.iter().filter_map(|one| one.as_ref().err()) {
+        let why = failure.to_string();
+        lines.push(format!("not to be had for the drill: {}", why.lines().next().unwrap_or_default()));
+    }
+    lines.join("\n")
 }
 
 /// The profile that was asked for, or the fullest that this machine can run short of the drill;

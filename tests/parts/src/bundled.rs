@@ -7,15 +7,15 @@ use crate::{
     programs::{Own, Program, answer, held},
 };
 
-const COREDNS: Program =
+pub(crate) const COREDNS: Program =
     Program { name: "coredns", source: "github.com/coredns/coredns@v1.15.0", tags: "", package: None };
-const LOCAL_PATH: Program = Program {
+pub(crate) const LOCAL_PATH: Program = Program {
     name: "local-path-provisioner",
     source: "github.com/rancher/local-path-provisioner@v0.0.30",
     tags: "",
     package: None,
 };
-const FLANNEL: Own = Own {
+pub(crate) const FLANNEL: Own = Own {
     name: "flannel",
     module: include_str!("../flannel/go.mod"),
     sources: &[("main.go", include_str!("../flannel/main.go"))],

@@ -21,6 +21,7 @@
 //! | [`busybox`] | out of Debian's `busybox-static` |
 
 mod bundled;
+mod drill;
 mod gitea;
 mod go;
 mod loki;
@@ -32,6 +33,7 @@ mod s3;
 mod server;
 
 pub use bundled::{busybox, coredns, flannel, local_path_provisioner};
+pub use drill::ensure_for_drill;
 pub use gitea::Gitea;
 pub use go::go;
 pub use loki::Loki;

@@ -3,6 +3,7 @@
 use std::{
     path::{Path, PathBuf},
     process::Command,
+    time::Instant,
 };
 
 use tempfile::TempDir;
@@ -10,7 +11,7 @@ use tempfile::TempDir;
 use crate::{
     Failure, go,
     port::free_port,
-    programs::{answer, build, held},
+    programs::{Cost, answer, build, held},
     server::Server,
 };
 
@@ -25,7 +26,7 @@ impl Loki {
     /// # Errors
     /// Where it cannot be built or does not come up.
     pub fn start() -> Result<Self, Failure> {
-        let program = program()?;
+        let (program, _) = have()?;
         let (folder, port, between) = (TempDir::new()?, free_port()?, free_port()?);
         let settings = folder.path().join("loki.yaml");
         let data = folder.path().join("data");
@@ -72,13 +73,14 @@ analytics: {{ reporting_enabled: false }}
 
 /// Where it is; built now where it is not there yet. Its module takes one that it needs from a folder of its own, which Go
 /// does not download with it: it is built where its sources lie, without that line.
-fn program() -> Result<PathBuf, Failure> {
+pub(crate) fn have() -> Result<(PathBuf, Cost), Failure> {
     let module = format!("github.com/grafana/loki/v3@{VERSION}");
     let (folder, _held) = held(&format!("loki-{VERSION}"))?;
     let program = folder.join("loki");
     if program.is_file() {
-        return Ok(program);
+        return Ok((program, Cost { name: "loki", took: None }));
     }
+    let started = Instant::now();
     answer(Command::new("go").args(["mod", "download", &module]).current_dir(&folder))?;
     let modules = answer(Command::new("go").args(["env", "GOMODCACHE"]).current_dir(&folder))?;
     let sources = Path::new(modules.trim()).join(&module);
@@ -95,5 +97,5 @@ fn program() -> Result<PathBuf, Failure> {
     command.current_dir(sources);
     build(&mut command, "loki", &module)?;
     std::fs::rename(draft, &program)?;
-    Ok(program)
+    Ok((program, Cost { name: "loki", took: Some(started.elapsed()) }))
 }

@@ -54,7 +54,7 @@ const KUSTOMIZE: Program = Program {
 
 /// What sees to network policies: k3s has it built in. Only tests run it, and only within their boxes: this release has
 /// known flaws.
-const KUBE_ROUTER: Program = Program {
+pub(crate) const KUBE_ROUTER: Program = Program {
     name: "kube-router",
     source: "github.com/cloudnativelabs/kube-router/v2/cmd/kube-router@v2.1.0",
     tags: "",
@@ -128,7 +128,7 @@ const METRICS: [Program; 3] = [
 ];
 
 /// What judges metrics, and what sends messages of that.
-const ALERTING: [Program; 2] = [
+pub(crate) const ALERTING: [Program; 2] = [
     Program {
         name: "vmalert",
         source: "github.com/VictoriaMetrics/VictoriaMetrics/app/vmalert@v1.151.0",
@@ -157,9 +157,9 @@ pub fn deny() -> Result<PathBuf, Failure> {
 /// What it cost to have a program.
 #[derive(Clone, Copy, Debug)]
 pub struct Cost {
-    name: &'static str,
+    pub(crate) name: &'static str,
     /// None where it lay in the cache.
-    took: Option<Duration>,
+    pub(crate) took: Option<Duration>,
 }
 
 impl fmt::Display for Cost {
@@ -172,7 +172,7 @@ impl fmt::Display for Cost {
 }
 
 /// Gets what Debian has not, once, and says what each program cost. Several at once wait for each other. Traefik and Gitea
-/// are not among them: not every machine gets these. Nor is what only the drill needs: its tests get that themselves.
+/// are not among them: not every machine gets these. Nor is what only the drill needs.
 ///
 /// # Errors
 /// Where a program can neither be had ready made nor be built.
@@ -310,7 +310,7 @@ impl Program {
     }
 
     /// Where it is; brought or built now where it is not there yet.
-    fn have(&self) -> Result<(PathBuf, Cost), Failure> {
+    pub(crate) fn have(&self) -> Result<(PathBuf, Cost), Failure> {
         let version = self.source.rsplit('@').next().unwrap_or_default();
         let (folder, _held) = held(&format!("{}-{version}", self.name))?;
         let bin = folder.join("made/bin");
