@@ -57,7 +57,7 @@ pub struct Setup {
 
 impl Default for Setup {
     fn default() -> Self {
-        Self { answer_within: Duration::from_secs(20), time_scale: 0.05 }
+        Self { answer_within: Duration::from_secs(20), time_scale: std::env::var("TS").ok().and_then(|t| t.parse().ok()).unwrap_or(0.05) }
     }
 }
 

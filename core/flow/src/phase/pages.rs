@@ -42,13 +42,13 @@ impl Served {
 
     fn describe(&self) -> String {
         let Self { node, page, answer } = self;
-        let answer = answer.status.map_or("nobody answers".to_owned(), |status| told(page, status));
+        let answer = answer.status.map_or("nobody answers".to_owned(), |status| described(page, status));
         format!("{node}: {}{}: {answer}", page.host, page.path)
     }
 }
 
 /// An answer in words, with its reason where the stack shows one.
-pub(crate) fn told(page: &Page, status: u16) -> String {
+pub(crate) fn described(page: &Page, status: u16) -> String {
     let is_unrouted = status == 404 && page.known == Known::Unrouted;
     let why = if is_unrouted { ", and no Ingress of the stack has this name" } else { "" };
     format!("HTTP {status}{why}")

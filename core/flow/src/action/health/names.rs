@@ -159,7 +159,7 @@ async fn through_the_edge(session: &Session, pages: &[Page]) -> Edge {
 async fn visit<'a>(session: &Session, page: &'a Page) -> Result<Answer<'a>, String> {
     let url = format!("https://{}{}", page.host, page.path);
     let status = session.ports.probe.http(&url).await.map_err(|fault| fault.message)?.status;
-    Ok(Answer { page, status, text: format!("{url}: {}", pages::told(page, status)) })
+    Ok(Answer { page, status, text: format!("{url}: {}", pages::described(page, status)) })
 }
 
 /// What answers come to of which none is an error. Who is asked for a password has got in; who gets a 403 has not.

@@ -12,7 +12,7 @@ use honey_rules::pages::Page;
 use crate::{
     Session,
     phase::{
-        pages::told,
+        pages::described,
         servers::{Server, servers},
     },
 };
@@ -167,7 +167,7 @@ async fn answer<'a>(
     let query = HttpQuery { url, token: None, at: Some(*address) };
     match session.ports.probe.ask(&query).await {
         Ok(HttpAnswer { status, .. }) => {
-            let text = format!("{server} ({address}): {}: {}", query.url, told(page, status));
+            let text = format!("{server} ({address}): {}: {}", query.url, described(page, status));
             Ok(Answer { page, status, text })
         }
         Err(fault) => Err(format!("{server} ({address}): {}", fault.message)),
