@@ -1,20 +1,54 @@
 //! The lab's time: real instants for the call log, scaled spans for the work
-//! vendors pretend to do.
+//! vendors pretend to do. For a test whose outcome must not depend on who is faster, that work goes turn by turn instead.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+};
+
+use tokio::sync::watch;
+
+tokio::task_local! {
+    /// Set in the work of a vendor that goes turn by turn.
+    static IN_TURNS: ();
+}
+
+/// The work of vendors.
+#[derive(Debug, Default)]
+struct Work {
+    /// Whether a span lasts until the next turn, however long it is.
+    goes_in_turns: bool,
+    /// Turns that were taken.
+    turn: u64,
+    /// Turns that were granted and not taken yet.
+    granted: u64,
+    running: usize,
+    /// Waits for the next turn.
+    resting: usize,
+}
+
+/// Counts a piece of work until it ends, in whatever way.
+struct Running(Arc<watch::Sender<Work>>);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.send_modify(|work| work.running = work.running.saturating_sub(1));
+    }
+}
 
 /// Time of one lab.
 #[derive(Debug, Clone)]
 pub struct Clock {
     started: Instant,
     scale: f64,
+    work: Arc<watch::Sender<Work>>,
 }
 
 impl Clock {
     /// A clock that starts now; `scale` multiplies every simulated span.
     pub fn new(scale: f64) -> Self {
         let scale = if scale.is_finite() && scale >= 0.0 { scale } else { 1.0 };
-        Self { started: Instant::now(), scale }
+        Self { started: Instant::now(), scale, work: Arc::default() }
     }
 
     /// Milliseconds since the lab started (not scaled).
@@ -34,7 +68,61 @@ impl Clock {
 
     /// Sleeps a simulated span.
     pub async fn sleep(&self, ms: u64) {
-        tokio::time::sleep(self.span(ms)).await;
+        if IN_TURNS.try_with(|()| ()).is_err() {
+            return tokio::time::sleep(self.span(ms)).await;
+        }
+        let mut turn = 0;
+        self.work.send_modify(|work| {
+            (turn, work.running, work.resting) = (work.turn, work.running - 1, work.resting + 1);
+        });
+        self.until(|work| work.turn > turn).await;
+    }
+
+    /// Begins what a vendor goes on with after it has answered.
+    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        if !self.work.borrow().goes_in_turns {
+            tokio::spawn(task);
+            return;
+        }
+        self.work.send_modify(|work| work.running += 1);
+        let running = Running(Arc::clone(&self.work));
+        tokio::spawn(IN_TURNS.scope((), async move {
+            let _running = running;
+            task.await;
+        }));
+    }
+
+    /// From now on each span in the work of a vendor lasts one turn, and no turn passes unless it is granted.
+    pub fn go_in_turns(&self) {
+        self.work.send_modify(|work| work.goes_in_turns = true);
+    }
+
+    /// Lets so many turns pass before the next request is answered. Those that no work needs then are lost.
+    pub fn grant(&self, turns: u64) {
+        self.work.send_modify(|work| work.granted = work.granted.saturating_add(turns));
+    }
+
+    /// Takes the turns that were granted, and ends when all work has ended or waits for another one. At once where work does
+    /// not go in turns.
+    pub async fn catch_up(&self) {
+        let mut goes_on = self.work.borrow().goes_in_turns;
+        while goes_on {
+            self.until(|work| work.running == 0).await;
+            self.work.send_modify(|work| match (work.running, work.resting, work.granted) {
+                (0, 0, _) | (0, _, 0) => (goes_on, work.granted) = (false, 0),
+                (0, resting, granted) => {
+                    (work.running, work.resting, work.granted) = (resting, 0, granted - 1);
+                    work.turn += 1;
+                }
+                // Another request was faster.
+                _ => {}
+            });
+        }
+    }
+
+    async fn until(&self, holds: impl FnMut(&Work) -> bool) {
+        // The sender is ours, and lives.
+        let _ = self.work.subscribe().wait_for(holds).await;
     }
 
     /// Wall clock in whole seconds since 1970.
@@ -63,5 +151,33 @@ impl Clock {
     /// Now with `+00:00` for an offset, as some vendors write it.
     pub fn rfc3339_offset() -> String {
         Self::rfc3339().replace('Z', "+00:00")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{
+        Arc,
+        atomic::{AtomicU8, Ordering},
+    };
+
+    use super::Clock;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn work_in_turns_gets_exactly_as_far_as_it_is_let() {
+        let (clock, stage) = (Clock::new(0.0), Arc::new(AtomicU8::new(0)));
+        clock.go_in_turns();
+        let (own, reached) = (clock.clone(), Arc::clone(&stage));
+        clock.spawn(async move {
+            for _ in 0..4 {
+                reached.fetch_add(1, Ordering::SeqCst);
+                own.sleep(0).await;
+            }
+        });
+        for (turns, wanted) in [(0, 1), (0, 1), (1, 2), (u64::MAX, 4)] {
+            clock.grant(turns);
+            clock.catch_up().await;
+            assert_eq!(stage.load(Ordering::SeqCst), wanted);
+        }
     }
 }

@@ -67,6 +67,7 @@ impl Upstream for Simulated {
     }
 
     async fn handle(&self, request: &Request) -> Reply {
+        self.around.world.clock.catch_up().await;
         let mut reply = act(self.vendor.as_ref(), &self.around, request).await;
         self.vendor.finish(request, &mut reply);
         reply

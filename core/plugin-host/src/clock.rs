@@ -31,8 +31,12 @@ impl Clock {
 
     /// Now, skipped waits included.
     pub(crate) fn now(&self) -> Instant {
-        let ahead = self.0.as_ref().map_or(Duration::ZERO, |skipped| open(skipped).ahead);
-        Instant::now() + ahead
+        Instant::now() + self.ahead()
+    }
+
+    /// How long all skipped waits would have taken.
+    pub fn ahead(&self) -> Duration {
+        self.0.as_ref().map_or(Duration::ZERO, |skipped| open(skipped).ahead)
     }
 
     /// Waits, or moves on.

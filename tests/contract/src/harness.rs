@@ -8,7 +8,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use honey_fault_proxy::{CallLog, Exchange, Interception, Interceptor};
+use honey_fault_proxy::{CallLog, Effect, Exchange, Interception, Interceptor, Request};
 use honey_lab::{Lab, LabOptions};
 use honey_model::{Address, Code, Fault, FaultClass, Found};
 use honey_plugin_host::{
@@ -34,8 +34,21 @@ use crate::{
 /// How often the engine calls again what may succeed by waiting.
 const ATTEMPTS: usize = 5;
 
-/// The first wait of the engine, in the time of a rehearsal.
-const BREATH: Duration = Duration::from_millis(20);
+/// Lets a vendor's work take a turn whenever the plugin has waited, and not otherwise: what a plugin sees must not depend on
+/// which of the two a busy or a fast machine lets run.
+struct Turns {
+    plugin: Clock,
+    waited: Duration,
+    vendor: honey_lab::clock::Clock,
+}
+
+impl Interceptor for Turns {
+    fn before(&mut self, _: &Request) -> Option<Effect> {
+        let before = std::mem::replace(&mut self.waited, self.plugin.ahead());
+        self.vendor.grant(u64::from(self.waited > before));
+        None
+    }
+}
 
 /// What all harnesses share.
 #[derive(Clone)]
@@ -51,13 +64,11 @@ pub struct Workshop {
 pub struct Setup {
     /// Longest wait for an answer.
     pub answer_within: Duration,
-    /// Where the simulated spans begin to be noticed: share of their length.
-    pub time_scale: f64,
 }
 
 impl Default for Setup {
     fn default() -> Self {
-        Self { answer_within: Duration::from_secs(20), time_scale: std::env::var("TS").ok().and_then(|t| t.parse().ok()).unwrap_or(0.05) }
+        Self { answer_within: Duration::from_secs(20) }
     }
 }
 
@@ -90,6 +101,7 @@ pub struct Harness {
     pub known: BTreeMap<String, Known>,
     plugin: Arc<Plugin>,
     _host: PluginHost,
+    _turns: Interception,
 }
 
 /// What one step came to.
@@ -158,7 +170,8 @@ impl Harness {
     ) -> Result<Self, Failure> {
         let options = LabOptions {
             specs: workshop.specs.clone(),
-            time_scale: setup.time_scale,
+            // For what is no work in turns: the minute of a rate limit.
+            time_scale: 0.05,
             ..LabOptions::default()
         };
         let lab = Lab::start(options, &(subject.lab)(subject.vendor)).await?;
@@ -175,6 +188,10 @@ impl Harness {
             secrets.insert((*name).to_owned(), stored);
         }
         let clock = Clock::skipping();
+        let vendor = lab.world().clock.clone();
+        vendor.go_in_turns();
+        let turns =
+            lab.faults().intercept(Box::new(Turns { plugin: clock.clone(), waited: Duration::ZERO, vendor }));
         let machine = Arc::new(facts::Machine::default());
         let host = PluginHost::new(HostSettings {
             cache_directory: workshop.plugins.parent().map(|target| target.join("contract-cache")),
@@ -210,6 +227,7 @@ impl Harness {
             known: BTreeMap::new(),
             plugin,
             _host: host,
+            _turns: turns,
         })
     }
 
@@ -307,12 +325,15 @@ impl Harness {
                     Err(fault) if fault.class.retriable() && earlier.len() + 1 < attempts => {
                         earlier.push(fault);
                         // The engine waits longer each time, and the vendor goes on meanwhile.
-                        tokio::time::sleep(BREATH * u32::try_from(earlier.len()).unwrap_or(1)).await;
+                        self.lab.world().clock.grant(earlier.len() as u64);
                     }
                     outcome => break (desired, outcome),
                 }
             },
         };
+        // The next step, or the next run, finds the vendor done.
+        self.lab.world().clock.grant(u64::MAX);
+        self.lab.world().clock.catch_up().await;
         if let Ok(value) = &outcome {
             self.remember(step, value);
         }

@@ -68,7 +68,7 @@ pub(super) fn schedule(
     let ids: Vec<Value> = made.iter().map(|operation| operation["id"].clone()).collect();
     let spans: Vec<u64> = ids.iter().map(|_| account.random.between(30, 70)).collect();
     let (account, id, fault) = (account.clone(), project.id.clone(), request.task);
-    tokio::spawn(async move {
+    account.world.clock.clone().spawn(async move {
         let set = |operation: &Value, status: &str, spent: u64| {
             let mut projects = account.projects();
             let Some(project) = projects.get_mut(&id) else { return };

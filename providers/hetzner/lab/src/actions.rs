@@ -54,7 +54,7 @@ where
     F: Future<Output = std::io::Result<()>> + Send + 'static,
 {
     let project = project.clone();
-    tokio::spawn(async move {
+    project.world.clock.clone().spawn(async move {
         project.world.clock.sleep(ms).await;
         let outcome = match fault {
             TaskFault::Stuck => return,

@@ -274,7 +274,7 @@ fn boot(
     let first = actions::open(project, state, "create_server", resources.clone(), making);
     let second = starts.then(|| actions::open(project, state, "start_server", resources, making + starting));
     let project = project.clone();
-    tokio::spawn(async move {
+    project.world.clock.clone().spawn(async move {
         project.world.clock.sleep(making).await;
         if fault == TaskFault::Stuck {
             return;

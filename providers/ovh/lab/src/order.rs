@@ -452,7 +452,7 @@ fn pay(account: &Arc<Account>, number: u64, fault: TaskFault) {
     };
     // Before anybody is answered: whoever asks next is told that it is paid.
     set(&account, "checking");
-    tokio::spawn(async move {
+    account.world.clock.clone().spawn(async move {
         account.world.clock.sleep(40).await;
         match fault {
             TaskFault::Stuck => return,

@@ -64,7 +64,7 @@ where
     found.tasks.push(task.clone());
     drop(state);
     let (inner, name, fault) = (account.clone(), service.to_owned(), request.task);
-    tokio::spawn(async move {
+    inner.world.clock.clone().spawn(async move {
         let set = |state: &'static str, progress: u8, shown: Option<&'static str>| {
             if let Some(service) = inner.state().services.get_mut(&name) {
                 if let Some(task) = service.tasks.iter_mut().find(|task| task.id == id) {

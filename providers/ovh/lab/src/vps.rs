@@ -434,7 +434,7 @@ fn confirm(account: &Arc<Account>, request: &Request, name: &str) -> Handled {
     drop(state);
     account.world.note("ovh", "vps", name, name, Event::Deleted);
     let (world, id) = (account.world.clone(), machine_id(name));
-    tokio::spawn(async move { world.destroy_machine(&id).await });
+    world.clock.clone().spawn(async move { world.destroy_machine(&id).await });
     Ok(Reply::json(200, &json!("Service terminated")).doing("vps.confirm-termination"))
 }
 

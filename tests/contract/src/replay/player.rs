@@ -53,6 +53,7 @@ struct Player {
     inside: Option<String>,
     origin: String,
     seen: usize,
+    clock: honey_lab::clock::Clock,
     received: Arc<Mutex<(usize, Value)>>,
 }
 
@@ -164,6 +165,8 @@ impl Interceptor for Player {
                 reply.status = self.example.status;
                 reply.headers = headers;
                 reply.body = body.into();
+                // It may say that the vendor's work is done.
+                self.clock.grant(u64::MAX);
             }
         } else if self.manner != Manner::Insisting
             && request.method == "HEAD"
@@ -251,29 +254,7 @@ fn turned(body: &Value, turn: usize) -> Value {
     fields.iter().map(|(name, value)| (name.clone(), turn_list(value))).collect()
 }
 
-/// Whether a plugin has to ask what became of work depends on how far the lab
-/// got with it: a request that does not come up gets so many chances.
-const CHANCES: usize = 6;
-
 async fn once(
-    workshop: &Workshop,
-    subject: &'static Subject,
-    one: &Use,
-    place: &MatchedRequest,
-    example: &Example,
-    manner: Manner,
-) -> Result<Played, Failure> {
-    let mut played = chance(workshop, subject, one, place, example, manner).await?;
-    for _ in 1..CHANCES {
-        if played.times > 0 {
-            break;
-        }
-        played = chance(workshop, subject, one, place, example, manner).await?;
-    }
-    Ok(played)
-}
-
-async fn chance(
     workshop: &Workshop,
     subject: &'static Subject,
     one: &Use,
@@ -295,6 +276,7 @@ async fn chance(
         inside: place.inside.clone(),
         origin: harness.lab.endpoint(subject.vendor),
         seen: 0,
+        clock: harness.lab.world().clock.clone(),
         received: received.clone(),
     };
     let playing = harness.intercept(player);
