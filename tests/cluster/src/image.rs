@@ -37,10 +37,17 @@ impl Layer {
     }
 }
 
-/// Puts what a program loads where it looks for that. Of one that loads nothing `ldd` only says so.
+/// Puts what a program loads where it looks for that. Of one that loads nothing `ldd` only says so, also where it needs
+/// the loader all the same, as conda-forge's Traefik does: that is the shell's.
 fn copy_libraries(program: &Path, root: &Path) {
-    let output = Command::new("ldd").arg(program).output().expect("ldd starts");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    let loaded = |program: &Path| {
+        let output = Command::new("ldd").arg(program).output().expect("ldd starts");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let mut text = loaded(program);
+    if text.contains("statically linked") {
+        text = loaded(Path::new("/bin/sh")).lines().filter(|line| line.contains("/ld-")).collect();
+    }
     for library in text.split_whitespace().filter_map(|word| word.strip_prefix('/')) {
         let copy = root.join(library);
         fs::create_dir_all(copy.parent().expect("a folder")).expect("a folder");
