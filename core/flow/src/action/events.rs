@@ -15,6 +15,8 @@ use crate::{FlowError, Session, phase::access};
 /// Where an event says when it happened, by its age and who wrote it.
 const TIMES: [&str; 4] =
     ["/series/lastObservedTime", "/lastTimestamp", "/eventTime", "/metadata/creationTimestamp"];
+/// What cert-manager makes on the way to a `Certificate`. Only these say why an authority does not sign.
+const TOWARD_CERTIFICATE: [&str; 3] = ["CertificateRequest", "Order", "Challenge"];
 
 /// What the cluster says about the objects of the stack, with the pods and whatever else was made for them; of one
 /// workload alone where it is given. Newest last, none that is older than `since`. A cluster keeps events for an hour.
@@ -39,7 +41,9 @@ pub async fn events(
             (Some(maker), Some(wanted)) => {
                 maker.name.name == wanted.name.name && maker.namespace() == wanted.namespace()
             }
-            (maker, None) => maker.is_some() || recorded.contains(&about),
+            (maker, None) => {
+                maker.is_some() || recorded.contains(&about) || is_for_certificate(&recorded, about)
+            }
             (None, Some(_)) => false,
         }
     };
@@ -77,6 +81,15 @@ fn maker<'a>(workloads: &'a [Workload], [kind, namespace, name]: [&str; 3]) -> O
     workloads.iter().filter(is_its).max_by_key(|one| one.name.name.len())
 }
 
+/// Whether something was made for a recorded `Certificate`: its name begins as that one's.
+fn is_for_certificate(recorded: &BTreeSet<[&str; 3]>, [kind, namespace, name]: [&str; 3]) -> bool {
+    let is_its = |one: &[&str; 3]| {
+        let begins = name.strip_prefix(one[2]).is_some_and(|rest| rest.starts_with('-'));
+        one[0] == "Certificate" && one[1] == namespace && begins
+    };
+    TOWARD_CERTIFICATE.contains(&kind) && recorded.iter().any(is_its)
+}
+
 fn cluster_event(event: &Value) -> ClusterEvent {
     let text = |field: &str| event[field].as_str().unwrap_or_default().to_owned();
     let time = |place: &&str| event.pointer(place)?.as_str()?.parse::<Timestamp>().ok();
@@ -91,5 +104,28 @@ fn cluster_event(event: &Value) -> ClusterEvent {
         reason: text("reason"),
         message: text("message"),
         count: counts.max().unwrap_or_default().max(1),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::is_for_certificate;
+
+    #[test]
+    fn what_is_made_on_the_way_to_a_certificate_is_of_the_stack() {
+        let recorded = BTreeSet::from([["Certificate", "shop", "names"], ["Service", "shop", "web"]]);
+        for (about, expected) in [
+            (["Challenge", "shop", "names-1-2049082245-1337477685"], true),
+            (["Order", "shop", "names-1-2049082245"], true),
+            (["CertificateRequest", "shop", "names-1"], true),
+            (["Challenge", "other", "names-1-2-3"], false),
+            (["Challenge", "shop", "namesake-1-2-3"], false),
+            (["Order", "shop", "web-1-2"], false),
+            (["Pod", "shop", "names-1"], false),
+        ] {
+            assert_eq!(is_for_certificate(&recorded, about), expected, "{about:?}");
+        }
     }
 }
