@@ -1,5 +1,5 @@
-//! Secrets and `ConfigMap`s that pods of the stack need and nobody makes, namespaces that its objects are for, and classes and
-//! volumes that they name: not the configuration, not the cluster, and nothing in the stack that looks as if it would.
+//! Secrets and `ConfigMap`s that pods and issuers of the stack need and nobody makes, namespaces that its objects are for, and
+//! classes and volumes that they name: not the configuration, not the cluster, and nothing in the stack that looks as if it would.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,7 +13,7 @@ use honey_model::{
     text::{listed, visible},
 };
 use honey_ports::{CallContext, cluster::ObjectName};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{elsewhere, makers::may_make, own::OF_EVERY_CLUSTER};
 use crate::{Session, objects};
@@ -136,7 +136,7 @@ fn missing(objects: &[&Value], is_lacking: impl Fn(&str, &str) -> bool) -> BTree
             let Some((kind, name)) = source.split_once('/') else { continue };
             if is_of_every_cluster(namespace, name)
                 || !is_lacking(namespace, &source)
-                || objects.iter().any(|other| may_make(other, name))
+                || objects.iter().any(|other| may_make(other, name) && !proving(other).contains(&source))
             {
                 continue;
             }
@@ -153,11 +153,25 @@ fn missing(objects: &[&Value], is_lacking: impl Fn(&str, &str) -> bool) -> BTree
     missing
 }
 
-/// `Secret/app` and the like: what the pods of an object are started with, and what their images are pulled with.
+/// `Secret/app` and the like: what the pods of an object are started with, what their images are pulled with, and what an
+/// issuer proves names with.
 fn needed(object: &Value) -> BTreeSet<String> {
     let pull = pod_of(object).and_then(|pod| pod["imagePullSecrets"].as_array()).into_iter().flatten();
     let pull = pull.filter_map(|one| one["name"].as_str()).map(|name| format!("Secret/{name}"));
-    used_by_pods(object).into_iter().chain(pull).collect()
+    used_by_pods(object).into_iter().chain(pull).chain(proving(object)).collect()
+}
+
+/// The Secrets with which an `Issuer` of cert-manager writes records at DNS vendors. It is ready without them, and only fails
+/// when a certificate is due.
+fn proving(object: &Value) -> BTreeSet<String> {
+    if object["kind"] != "Issuer" || object["apiVersion"] != "cert-manager.io/v1" {
+        return BTreeSet::new();
+    }
+    let solvers = object["spec"]["acme"]["solvers"].as_array().into_iter().flatten();
+    let vendors = solvers.filter_map(|solver| solver["dns01"].as_object()).flat_map(Map::values);
+    let fields = vendors.filter_map(Value::as_object).flatten();
+    let references = fields.filter(|(field, _)| field.ends_with("SecretRef"));
+    references.filter_map(|(_, one)| one["name"].as_str()).map(|name| format!("Secret/{name}")).collect()
 }
 
 /// Kubernetes puts the certificate of its API into each namespace; what else a cluster has of its own is in `kube-system`.
@@ -238,6 +252,23 @@ mod tests {
         ] {
             assert_eq!(of(env_from("secretRef", "smtp-login"), &other), ["Secret/smtp-login"], "{other}");
         }
+    }
+
+    #[test]
+    fn an_issuer_does_not_make_what_it_proves_names_with() {
+        let lacking = |name: &str, other: &Value| -> Vec<String> {
+            let solver =
+                json!({ "dns01": { "vendor": { "apiTokenSecretRef": { "name": name, "key": "token" } } } });
+            let acme = json!({ "privateKeySecretRef": { "name": "account" }, "solvers": [solver] });
+            let issuer = object("cert-manager.io/v1", "Issuer", "names", json!({ "acme": acme }));
+            let found = missing(&[&issuer, other], |_, source| source != "Secret/made");
+            found.into_keys().map(|one| one.name).collect()
+        };
+        let nothing = json!({});
+        assert_eq!(lacking("dns-token", &nothing), ["dns-token"]);
+        assert_eq!(lacking("made", &nothing), [""; 0]);
+        let sealed = object("example.org/v1", "SealedSecret", "dns-token", json!({}));
+        assert_eq!(lacking("dns-token", &sealed), [""; 0]);
     }
 
     #[test]
