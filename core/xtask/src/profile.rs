@@ -17,7 +17,8 @@ const PULLS: &str = "honey-cluster-tests/gitea";
 /// Features of the tests that only [`Profile::Drill`] plays.
 pub(crate) const DRILL: [&str; 2] = ["honey-cluster-tests/drill", "honey-contract/drill"];
 /// Their programs.
-pub(crate) const DRILL_TESTS: [&str; 9] = [
+pub(crate) const DRILL_TESTS: [&str; 10] = [
+    "acme",
     "alerts",
     "bad_days",
     "bare_machines",
@@ -31,7 +32,7 @@ pub(crate) const DRILL_TESTS: [&str; 9] = [
 const NOT_DRILLED: &str = "left to `cargo xtask test --profile drill`, for the minutes that they take: every fault at every request \
                            of the plugins, network policies, alerts, queries of logs, flannel, the whole stack with what k3s \
                            brings along, a lease in real pods, stacks of others on two real clusters, a wrong secret, a \
-                           full disk and two migrations in real pods, and three steps of `commands`";
+                           full disk and two migrations in real pods, certificates by ACME, and three steps of `commands`";
 
 /// Brings a program, or says why this machine does not get it.
 type Bring = fn() -> Result<Cost, honey_parts::Failure>;

@@ -9,7 +9,7 @@ use std::{
 use honey_boxes::Boxes;
 use honey_model::Digest;
 use honey_parts::Gitea;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// A file system, packed once for all images that have it.
 pub struct Layer {
@@ -71,6 +71,14 @@ impl<'a> Image<'a> {
             "rootfs": { "type": "layers", "diff_ids": [layer.digest] },
         });
         Self { config: config.to_string(), layer }
+    }
+
+    /// The same with containers that run as this user: pods that refuse root need one.
+    #[must_use]
+    pub fn run_by(self, user: u16) -> Self {
+        let mut config: Value = serde_json::from_str(&self.config).expect("JSON");
+        config["config"]["User"] = json!(user.to_string());
+        Self { config: config.to_string(), layer: self.layer }
     }
 
     /// Pushes it below the account of a registry; gives back the digest that names it.

@@ -15,6 +15,7 @@ use std::{
 };
 
 use honey_lab::{Effect, FaultRule};
+use honey_parts::Zone;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -61,10 +62,30 @@ impl Names {
         cluster.let_pods_out();
         for machine in cluster.boxes.iter() {
             machine.write("/etc/resolv.conf", format!("nameserver {address}\n")).expect("a file");
-            let rule = format!("-d {CLUSTER_DNS} -p udp --dport 53 -j DNAT --to-destination {address}");
-            machine.must(&format!("iptables -t nat -A PREROUTING {rule}")).expect("a rule");
         }
+        Self::lead_pods_to(cluster, &address);
         Self { vendor, questions, lab }
+    }
+
+    /// From now on pods ask the name server at this address.
+    ///
+    /// # Panics
+    /// When a box is off.
+    pub fn lead_pods_to(cluster: &TestCluster, address: &str) {
+        let rule = format!("-d {CLUSTER_DNS} -p udp --dport 53 -j DNAT --to-destination {address}");
+        for machine in cluster.boxes.iter() {
+            machine.must(&format!("iptables -t nat -I PREROUTING {rule}")).expect("a rule");
+        }
+    }
+
+    /// The zone, for others who read or change it.
+    pub fn zone(&self) -> Zone {
+        Zone {
+            name: ZONE.to_owned(),
+            origin: format!("http://{}", self.vendor.host),
+            token: self.vendor.token.clone(),
+            host: format!("api.{VENDOR}.com"),
+        }
     }
 
     /// The addresses of each public name, out of one answer of the vendor: as they were at one instant.

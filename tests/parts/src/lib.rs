@@ -18,8 +18,11 @@
 //! | [`alerting`] | vmalert and Alertmanager, likewise |
 //! | [`Loki`] | built with Go, in minutes |
 //! | [`coredns`], [`local_path_provisioner`], [`flannel`] | what k3s brings along, built with Go |
+//! | [`Authority`] | pebble, an ACME server, and a name server of our own, built with Go |
+//! | [`CertManager`] | its controllers and its webhook in a program of our own, built with Go in minutes, and its chart |
 //! | [`busybox`] | out of Debian's `busybox-static` |
 
+mod acme;
 mod bundled;
 mod drill;
 mod gitea;
@@ -32,6 +35,7 @@ mod redis;
 mod s3;
 mod server;
 
+pub use acme::{Authority, CertManager, Zone};
 pub use bundled::{busybox, coredns, flannel, local_path_provisioner};
 pub use drill::ensure_for_drill;
 pub use gitea::Gitea;
