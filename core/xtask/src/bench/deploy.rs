@@ -1,9 +1,10 @@
 //! Stacks on a real API server: honey beside kubectl, in the same run on the same folder of manifests.
 //!
 //! Compared is what an operator types on a built cluster: `honey apply --only stack --yes` and `kubectl apply
-//! --server-side` where the namespace is gone, `honey plan --only stack` and `kubectl diff --server-side` with nothing to
-//! change. honey's figures have all that its command does: the read of every object before, the wait for the
-//! controllers, the journal, and the comparison afterwards. Nothing is left out of them.
+//! --server-side` on an empty namespace, `honey plan --only stack` and `kubectl diff --server-side` with nothing to
+//! change. honey's figures have all that its command does: a dry run of every object before, the journal, and the
+//! comparison afterwards. Its workloads say that nobody waits for them, as kubectl does not. Beside both stand the bare
+//! requests: no tool is faster on the same machine, so that line says how far ahead of kubectl anybody can be there.
 //!
 //! kubectl has no part in the last figures: what a client notices while honey changes what serves it.
 
@@ -57,9 +58,15 @@ pub(super) fn measure(honey: &Path, kubectl: &Path) -> Result<Vec<Line>, Failure
     };
     let growth = figure("/large/apply/honey")? / figure("/half")?;
     let megabytes = figure("/large/mebibytes")? * MEBIBYTE;
+    let bare = |size: &str, work: &str| -> Result<Line, Failure> {
+        let times = figure(&format!("{size}/apply/kubectl"))? / figure(&format!("{size}/bare"))?;
+        Ok(Line::info("deploy", work, "x", times))
+    };
     Ok(vec![
         beside("/small/apply", "apply --only stack, 70 new objects", "apply", 3.0)?,
+        bare("/small", "the bare requests for these, ahead of kubectl")?,
         beside("/large/apply", "apply --only stack, 2 000 new objects", "apply", 5.0)?,
+        bare("/large", "the bare requests for those, ahead of kubectl")?,
         Line::limit("deploy", "2 000 through 1 000 objects: linear is 2", "x", growth, 2.2),
         Line::limit("deploy", "peak memory of 2 000 objects", "MB", megabytes, 150.0),
         beside("/small/plan", "plan --only stack, 70 objects, no changes", "diff", 3.0)?,

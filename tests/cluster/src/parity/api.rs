@@ -95,7 +95,10 @@ impl Api {
 }
 
 /// A call of honey's.
-pub(super) fn context() -> CallContext {
+///
+/// # Panics
+/// Never: its address is one.
+pub fn context() -> CallContext {
     CallContext {
         operation_id: "parity".into(),
         owner: String::new(),

@@ -18,6 +18,6 @@ mod simulated;
 mod workloads;
 mod writes;
 
-pub use api::Api;
+pub use api::{Api, context};
 pub use behaviours::{observe, recorded};
 pub use simulated::observe_simulated;

@@ -149,29 +149,8 @@ fn shown(outcome: &Result<Value, honey_model::Fault>) -> String {
     text.chars().take(200).collect()
 }
 
-/// Whether a plugin has to ask what became of work depends on how far the lab
-/// got with it: a request that does not come up gets so many chances.
-const CHANCES: usize = 6;
-
 /// What the plugin does about it, or what is wrong about that.
 pub(super) async fn run(
-    workshop: &Workshop,
-    subject: &'static Subject,
-    baseline: &Baseline,
-    one: &Use,
-    column: Column,
-) -> Result<Result<Outcome, String>, Failure> {
-    let mut outcome = chance(workshop, subject, baseline, one, column).await?;
-    for _ in 1..CHANCES {
-        if !outcome.as_ref().is_err_and(|message| message.starts_with(rule::NOT_SENT)) {
-            break;
-        }
-        outcome = chance(workshop, subject, baseline, one, column).await?;
-    }
-    Ok(outcome)
-}
-
-async fn chance(
     workshop: &Workshop,
     subject: &'static Subject,
     baseline: &Baseline,

@@ -75,7 +75,7 @@ pub struct Met<'a> {
 }
 
 /// What is wrong where the request was never made.
-pub const NOT_SENT: &str = "the request did not come up";
+const NOT_SENT: &str = "the request did not come up";
 
 /// What the plugin did, or what is wrong about it.
 pub fn judge(met: &Met<'_>) -> Result<Outcome, String> {

@@ -1,14 +1,15 @@
 //! Stacks on a real API server, by honey and by kubectl in turn: 70 objects, 2 000 objects, and another image for one
 //! workload. At the end a second node joins, and a client asks for a page while honey changes what serves it.
 //!
-//! Boxes with the stand-in for k3s: real etcd, Kubernetes and pods. Before each apply the namespace is deleted and gone.
-//! honey is called as an operator calls it on a built cluster, so its time has the read of every object before the apply,
-//! the wait for the controllers and the comparison afterwards, which kubectl does not do.
+//! Boxes with the stand-in for k3s: real etcd, Kubernetes and pods. Before each apply the namespace is made anew.
+//! honey is called as an operator calls it on a built cluster, so its time has a dry run of every object before the apply,
+//! its journal and the comparison afterwards, which kubectl does not do. Neither waits for controllers.
 //!
 //! For `cargo xtask bench deploy`: called with the honey and the kubectl to measure, it prints one JSON document and judges
 //! nothing. What each round took goes to standard error.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "its output is its purpose")]
 
+mod bare;
 mod objects;
 
 use std::{
@@ -19,7 +20,7 @@ use std::{
 use honey_cluster_tests::{Operator, TestCluster, Visitor, test_cluster::until, visitor::ask};
 use serde_json::{Value, json};
 
-use crate::objects::{NAMESPACE, PORT, web, write, write_site, write_web};
+use crate::objects::{NAMESPACE, PORT, manifests, web, write, write_site, write_web};
 
 /// Objects of the stacks, beside their namespace.
 const SMALL: usize = 70;
@@ -59,15 +60,6 @@ struct Pair {
     kubectl: f64,
 }
 
-/// One stack, applied and compared once by each.
-#[derive(Debug)]
-struct Round {
-    apply: Pair,
-    plan: Pair,
-    /// The most that honey had in memory during its apply.
-    mebibytes: u64,
-}
-
 struct Bench<'a> {
     operator: &'a Operator,
     kubectl: PathBuf,
@@ -88,55 +80,49 @@ impl Bench<'_> {
         operator.honey(&["apply", "--yes"]).code(0);
     }
 
-    /// Medians of the rounds after a first one that does not count.
+    /// Medians of so many applies by each in turn, and of comparisons with what the last one of each has left.
     fn stack(&self, size: usize, rounds: usize) -> Value {
         write(self.operator, size);
-        let mut counted = Vec::new();
-        for number in 0..=rounds {
-            let round = self.round();
-            eprintln!("{size} objects, round {number}: {round:?}");
-            if number > 0 {
-                counted.push(round);
+        let (mut bare, mut applies, mut most) = (Vec::new(), Vec::new(), 0);
+        let (mut diffs, mut plans) = (Vec::new(), Vec::new());
+        for round in 1..=rounds {
+            self.empty();
+            bare.push(bare::apply(&self.operator.kubeconfig("home"), &manifests(size)));
+            self.empty();
+            let kubectl = self.by_kubectl(&["apply", "--server-side", "-f", "k8s"]);
+            if round == rounds {
+                self.settle();
+                diffs.extend((0..rounds).map(|_| self.by_kubectl(&["diff", "--server-side", "-f", "k8s"])));
             }
+            self.empty();
+            let (honey, mebibytes) = self.by_honey(&["apply", "--only", "stack", "--yes"]);
+            most = most.max(mebibytes);
+            applies.push(Pair { honey, kubectl });
+            eprintln!("{size} objects: {:?}, bare {:?}, {mebibytes} MiB", applies.last(), bare.last());
         }
-        let pairs = |of: fn(&Round) -> Pair| counted.iter().map(of).collect::<Vec<Pair>>();
-        let most = counted.iter().map(|round| round.mebibytes).max();
+        self.settle();
+        plans.extend(
+            (0..rounds).map(|_| self.by_honey(&["plan", "--only", "stack", "--detailed-exitcode"]).0),
+        );
+        eprintln!("{size} objects: plans {plans:?}, diffs {diffs:?}");
         json!({
-            "apply": medians(&pairs(|round| round.apply)),
-            "plan": medians(&pairs(|round| round.plan)),
+            "apply": medians(&applies),
+            "bare": median(bare),
+            "plan": { "honey": median(plans), "kubectl": median(diffs) },
             "mebibytes": most,
         })
-    }
-
-    fn round(&self) -> Round {
-        self.empty();
-        let applied = self.by_kubectl(&["apply", "--server-side", "-f", "k8s"]);
-        self.settle();
-        let compared = self.by_kubectl(&["diff", "--server-side", "-f", "k8s"]);
-        self.empty();
-        let (apply, mebibytes) = self.by_honey(&["apply", "--only", "stack", "--yes"]);
-        self.settle();
-        let (plan, _) = self.by_honey(&["plan", "--only", "stack", "--detailed-exitcode"]);
-        Round {
-            apply: Pair { honey: apply, kubectl: applied },
-            plan: Pair { honey: plan, kubectl: compared },
-            mebibytes,
-        }
     }
 
     /// Median seconds of honey's apply of half of the larger stack: beside the whole one it shows how time grows.
     fn half(&self) -> f64 {
         write(self.operator, LARGE / 2);
-        let mut counted = Vec::new();
-        for number in 0..=FEW {
+        let once = |_| {
             self.empty();
             let (seconds, _) = self.by_honey(&["apply", "--only", "stack", "--yes"]);
-            eprintln!("{} objects, round {number}: {seconds}", LARGE / 2);
-            if number > 0 {
-                counted.push(seconds);
-            }
-        }
-        median(counted)
+            eprintln!("{} objects: {seconds}", LARGE / 2);
+            seconds
+        };
+        median((0..FEW).map(once).collect())
     }
 
     /// Another image for a workload, until all its replicas serve it. Each has a workload of its own, so that nobody takes
@@ -189,10 +175,11 @@ impl Bench<'_> {
         json!({ "all": visits.all, "failed": visits.failed.len() })
     }
 
-    /// Deletes the namespace and waits until it is gone.
+    /// Deletes the namespace, waits until it is gone, and makes it again.
     fn empty(&self) {
         let delete = ["delete", "namespace", NAMESPACE, "--ignore-not-found", "--timeout=10m"];
         self.operator.kubectl(&delete).code(0);
+        self.by_kubectl(&["apply", "--server-side", "--field-manager=honey", "-f", "k8s/0-namespace.yaml"]);
     }
 
     /// Waits until the controllers have nothing left to write into the workloads.

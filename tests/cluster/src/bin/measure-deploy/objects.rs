@@ -8,7 +8,7 @@ pub(crate) const NAMESPACE: &str = "bench";
 /// Applied first: kubectl takes files by their names.
 const FIRST: &str = "apiVersion: v1\nkind: Namespace\nmetadata: { name: bench }\n";
 
-/// One application is one object of each kind. It has no pods, so nobody waits for any.
+/// One application is one object of each kind. It has no pods, and nobody waits for its controller.
 const KINDS: [(&str, &str); 7] = [
     (
         "accounts",
@@ -71,7 +71,7 @@ spec:
         "workloads",
         r"apiVersion: apps/v1
 kind: Deployment
-metadata: { name: app-N, namespace: bench }
+metadata: { name: app-N, namespace: bench, annotations: { honey.dev/wait: 'false' } }
 spec:
   replicas: 0
   selector: { matchLabels: { app: app-N } }
@@ -143,12 +143,20 @@ spec: { minAvailable: 3, selector: { matchLabels: { app: site } } }
 /// Makes the folder hold the namespace and `size` objects in it. A larger stack has all objects of a smaller one.
 pub(crate) fn write(operator: &Operator, size: usize) {
     operator.write("project/k8s/0-namespace.yaml", FIRST);
-    for (place, (name, text)) in KINDS.iter().enumerate() {
-        let own = (place..size).step_by(KINDS.len()).map(|index| index / KINDS.len());
-        let objects: Vec<String> =
-            own.map(|number| text.replace("app-N", &format!("app-{number}"))).collect();
-        operator.write(&format!("project/k8s/{}-{name}.yaml", place + 1), &objects.join("---\n"));
+    for (place, (name, _)) in KINDS.iter().enumerate() {
+        operator
+            .write(&format!("project/k8s/{}-{name}.yaml", place + 1), &of_kind(place, size).join("---\n"));
     }
+}
+
+/// The same objects without the namespace, in the order of their files.
+pub(crate) fn manifests(size: usize) -> Vec<String> {
+    (0..KINDS.len()).flat_map(|place| of_kind(place, size)).collect()
+}
+
+fn of_kind(place: usize, size: usize) -> Vec<String> {
+    let numbers = (place..size).step_by(KINDS.len()).map(|index| index / KINDS.len());
+    numbers.map(|number| KINDS[place].1.replace("app-N", &format!("app-{number}"))).collect()
 }
 
 /// Makes the folder hold the namespace and one workload with pods.
