@@ -2,7 +2,8 @@
 //! server's address (runbook 4).
 
 use honey_model::Lifecycle;
-use serde_json::json;
+use honey_rules::annotations::is_not_waited_for;
+use serde_json::{Value, json};
 
 use super::{Lowering, checked_address, cluster::kubeconfig_address, resource};
 
@@ -16,7 +17,7 @@ impl Lowering<'_> {
             .desired
             .resources
             .values()
-            .filter(|wanted| wanted.kind == KUBE_OBJECT && wanted.desired["wait"] == json!(true))
+            .filter(|wanted| wanted.kind == KUBE_OBJECT && comes_before_names(&wanted.desired))
             .map(|wanted| wanted.address.clone())
             .collect();
         if workloads.is_empty() {
@@ -50,7 +51,27 @@ impl Lowering<'_> {
     }
 }
 
+/// What is waited for has to be ready. What its author does not want waited for has to be applied all the same.
+fn comes_before_names(desired: &Value) -> bool {
+    desired["wait"] == true || is_not_waited_for(&desired["object"])
+}
+
 /// `api` in `example.com` is `api.example.com`; `@` is the zone itself.
 pub fn full_name(name: &str, zone: &str) -> String {
     if name == "@" { zone.to_owned() } else { format!("{name}.{zone}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::comes_before_names;
+
+    #[test]
+    fn names_lead_to_no_workload_that_is_not_even_applied() {
+        let marked = json!({ "metadata": { "annotations": { "honey.dev/wait": "false" } } });
+        assert!(comes_before_names(&json!({ "wait": false, "object": marked })));
+        assert!(comes_before_names(&json!({ "wait": true, "object": {} })));
+        assert!(!comes_before_names(&json!({ "wait": false, "object": {} })));
+    }
 }
