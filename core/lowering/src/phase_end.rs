@@ -3,6 +3,8 @@
 
 use honey_model::{Address, Desired, Resource};
 
+use crate::{recorded::is_secret, spec::KUBE_OBJECT};
+
 /// Up to so many are all named: one that fails then holds up none of its own phase.
 const ALL_NAMED: usize = 32;
 
@@ -10,8 +12,15 @@ const ALL_NAMED: usize = 32;
 ///
 /// It is the last by address. Records keep what they waited for when they were applied, so this way those of different runs
 /// never wait for each other. Nothing changes where one of them has pods or takes time: it may need that last one to get ready.
+///
+/// It is no Secret: a rollback leaves most of them as they are, and knows nothing of what these waited for.
 pub(super) fn narrow(desired: &mut Desired, objects: &mut Vec<Address>) {
-    let Some(last) = objects.iter().max().filter(|_| objects.len() > ALL_NAMED).cloned() else { return };
+    let comes_back = |address: &&Address| {
+        let one = desired.resources.get(*address);
+        one.is_some_and(|one| one.kind == KUBE_OBJECT && !is_secret(&one.desired["object"]))
+    };
+    let last = objects.iter().filter(comes_back).max();
+    let Some(last) = last.filter(|_| objects.len() > ALL_NAMED).cloned() else { return };
     let is_plain = |one: &Resource| {
         let has_pods =
             ["template", "jobTemplate"].iter().any(|field| !one.desired["object"]["spec"][field].is_null());
@@ -22,5 +31,32 @@ pub(super) fn narrow(desired: &mut Desired, objects: &mut Vec<Address>) {
     if let Some(waiting) = desired.resources.get_mut(&last).filter(|_| may_be) {
         waiting.after.extend(objects.drain(..).filter(|other| *other != last));
         objects.push(last);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::{Address, Desired};
+    use serde_json::json;
+
+    use super::{ALL_NAMED, KUBE_OBJECT, narrow};
+    use crate::{resource::own, spec::KUBE_SECRET};
+
+    #[test]
+    fn a_phase_ends_with_an_object_that_a_rollback_keeps_in_its_order() {
+        let at = |kind: &str, name: &str| Address::of(&["a", "kube", "shop", kind, name]);
+        let settings = (0..ALL_NAMED).map(|number| (KUBE_OBJECT, "ConfigMap", format!("c-{number}")));
+        let secrets = [(KUBE_OBJECT, "Secret", "a".to_owned()), (KUBE_SECRET, "Secret", "b".to_owned())];
+        let mut desired = Desired::default();
+        for (of, kind, name) in settings.chain(secrets) {
+            let object = json!({ "apiVersion": "v1", "kind": kind });
+            let value = if of == KUBE_OBJECT { json!({ "object": object }) } else { json!({}) };
+            desired.resources.insert(at(kind, &name), own(at(kind, &name), of, &value, "stack"));
+        }
+        let mut objects: Vec<Address> = desired.resources.keys().cloned().collect();
+        narrow(&mut desired, &mut objects);
+        assert_eq!(objects, [at("ConfigMap", "c-9")]);
+        let last = &desired.resources[&objects[0]];
+        assert_eq!(last.after.len(), ALL_NAMED + 1);
     }
 }
