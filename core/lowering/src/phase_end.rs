@@ -30,6 +30,7 @@ pub(super) fn narrow(desired: &mut Desired, objects: &mut Vec<Address>) {
         && !desired.resources.values().any(|one| one.after.contains(&last));
     if let Some(waiting) = desired.resources.get_mut(&last).filter(|_| may_be) {
         waiting.after.extend(objects.drain(..).filter(|other| *other != last));
+        waiting.lifecycle.gathers = true;
         objects.push(last);
     }
 }
@@ -58,5 +59,6 @@ mod tests {
         assert_eq!(objects, [at("ConfigMap", "c-9")]);
         let last = &desired.resources[&objects[0]];
         assert_eq!(last.after.len(), ALL_NAMED + 1);
+        assert!(last.lifecycle.gathers);
     }
 }

@@ -20,6 +20,9 @@ pub struct Lifecycle {
     /// Does its work and goes by itself: what was applied as it is wanted and is gone is not made again.
     #[serde(default)]
     pub once: bool,
+    /// Waits for many others, so that nobody else has to name them all: whoever needs it needs them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub gathers: bool,
 }
 
 /// One wanted thing: what it is, who makes it, how it should be.

@@ -36,15 +36,16 @@ impl Part {
         let mut seen: BTreeSet<&Address> = BTreeSet::new();
         let mut waiting: Vec<&Resource> =
             open.iter().filter_map(|address| desired.resources.get(address)).collect();
-        // What was applied and only has to come earlier is not looked into.
+        // What was applied and only has to come earlier is not looked into, unless it stands for others.
         let mut read: BTreeSet<&Address> = BTreeSet::new();
         while let Some(resource) = waiting.pop() {
             let made_from = refers(resource);
             for needed in resource.dependencies().iter().chain(&made_from) {
                 let Some((address, next)) = desired.resources.get_key_value(needed) else { continue };
-                let is_missing = seen.insert(address) && !state.resources.contains_key(address);
+                let may_lack = seen.insert(address)
+                    && (next.lifecycle.gathers || !state.resources.contains_key(address));
                 let is_read = made_from.contains(address) && read.insert(address);
-                if is_missing || is_read {
+                if may_lack || is_read {
                     waiting.push(next);
                 }
             }
@@ -103,5 +104,42 @@ impl Part {
             }
         }
         found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use honey_model::{Address, Desired, Found, Lifecycle, Ownership, Record, Resource, State};
+    use serde_json::json;
+
+    use super::{Part, Selection};
+
+    #[test]
+    fn what_was_never_applied_is_needed_also_through_one_that_stands_for_it() {
+        let at = |name: &str| Address::of(&["a", "thing", name]);
+        for gathers in [false, true] {
+            let mut desired = Desired::default();
+            for (name, after) in [("new", None), ("last", Some("new")), ("web", Some("last"))] {
+                let one = Resource {
+                    address: at(name),
+                    kind: "thing".to_owned(),
+                    driver: "honey".to_owned(),
+                    desired: json!({}),
+                    after: after.into_iter().map(at).collect(),
+                    instead_of: Vec::new(),
+                    lifecycle: Lifecycle { gathers: gathers && name == "last", ..Lifecycle::default() },
+                    origin: String::new(),
+                };
+                desired.resources.insert(at(name), one);
+            }
+            let mut state = State::empty("shop");
+            let found = Found::new("1", json!({}), json!({}), Ownership::Ours);
+            state.resources.insert(at("last"), Record::of_found("thing", "honey", &found, Vec::new()));
+            let selection = Selection::new([at("web").to_string()]);
+            let part = Part::of(&selection, &desired, &state, &BTreeSet::new(), &|_| Vec::new());
+            assert_eq!([part.has(&at("new")), part.has(&at("last"))], [gathers, false]);
+        }
     }
 }
