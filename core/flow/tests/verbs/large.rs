@@ -82,6 +82,22 @@ async fn a_plan_lists_a_kind_and_still_finds_what_was_changed_or_cannot_be_liste
 }
 
 #[tokio::test(start_paused = true)]
+async fn what_others_write_after_a_list_is_no_change_of_an_apply() {
+    let stack = with(5, &[&format!("{SETTINGS}data: {{ a: wanted }}\n")]).await;
+    stack.apply().await.unwrap();
+    let address = Address::of(&["north", "kube", "shop", "ConfigMap", "many-4"]);
+    let wanted = stack.shop.world.store.state().resources[&address].attributes["object"].clone();
+    let mut other = wanted.clone();
+    other["data"]["a"] = "other".into();
+    let cluster = stack.shop.cluster("north");
+    cluster.put(&other);
+    stack.shop.world.script.clear();
+    stack.shop.world.script.after(CLUSTER, "list", "ConfigMap").run(move || cluster.put(&wanted));
+    let session = process(&stack.shop.world, &stack.shop.config);
+    assert!(stack.plan(&session).await.unwrap().plan.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn large_phases_keep_their_order_without_each_object_naming_each() {
     let stack = with(100, &[ACCOUNT, SETTINGS, WORKLOAD]).await;
     let plan = stack.plan(&process(&stack.shop.world, &stack.shop.config)).await.unwrap().plan;

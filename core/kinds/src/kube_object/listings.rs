@@ -13,6 +13,8 @@ use honey_ports::{
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
+use super::view::normalised;
+
 /// So many are read one by one: a list also brings what belongs to others.
 const ONE_BY_ONE: usize = 2;
 
@@ -46,14 +48,14 @@ impl Listings {
         *open(&self.0) = None;
     }
 
-    /// [`Cluster::get`], as the object was at some time since the observation began.
+    /// [`Cluster::get`], as the object was at some time since the observation began; and whether that is from a list.
     pub(super) async fn get(
         &self,
         context: &CallContext,
         cluster: &dyn Cluster,
         kubeconfig: &str,
         name: &ObjectName,
-    ) -> Result<Option<Value>, Fault> {
+    ) -> Result<(Option<Value>, bool), Fault> {
         if let Some(listing) = self.worth_listing(kubeconfig, name) {
             let list = || async {
                 let listed =
@@ -62,10 +64,10 @@ impl Listings {
                 listed.await.ok().map(|objects| Mutex::new(objects.into_iter().filter_map(named).collect()))
             };
             if let Some(objects) = listing.objects.get_or_init(list).await {
-                return Ok(open(objects).remove(&name.name));
+                return Ok((open(objects).remove(&name.name), true));
             }
         }
-        cluster.get(context, name).await
+        Ok((cluster.get(context, name).await?, false))
     }
 
     fn worth_listing(&self, kubeconfig: &str, name: &ObjectName) -> Option<Arc<Listing>> {
@@ -79,6 +81,13 @@ impl Listings {
         };
         is_worth.then_some(listing)
     }
+}
+
+/// Whether what a dry run `left` may differ from a `listed` object by what others have written since. It keeps the version of
+/// the object that it was tried on.
+pub(super) fn is_outdated(listed: &Value, left: &Value) -> bool {
+    listed["metadata"]["resourceVersion"] != left["metadata"]["resourceVersion"]
+        && normalised(listed.clone()) != normalised(left.clone())
 }
 
 fn named(object: Value) -> Option<(String, Value)> {

@@ -52,7 +52,7 @@ use earlier::earlier;
 pub(crate) use facts::{applied_ownership, found_ownership, going};
 use last_applied::LastApplied;
 use late_kind::{get, put, put_new};
-use listings::Listings;
+use listings::{Listings, is_outdated};
 use refusal::is_defined_by_honey;
 pub(crate) use refusal::{in_the_way, refuse_invalid};
 
@@ -133,7 +133,7 @@ impl Kind for KubeObject {
         let Some(kubeconfig) = desired.kubeconfig.known() else { return Ok(None) };
         let name = name_of(&desired.object)?;
         let cluster = self.connections.cluster(context, kubeconfig).await?;
-        let live = match self.listings.get(context, cluster.as_ref(), kubeconfig, &name).await {
+        let (live, is_listed) = match self.listings.get(context, cluster.as_ref(), kubeconfig, &name).await {
             // It is there, and nobody converts it between the versions of its kind: it is taken over once somebody does.
             Err(fault) if fault.code == codes::WEBHOOK_SILENT && target.id.is_none() => {
                 let id = identity(context, cluster.as_ref(), &desired.object).await?;
@@ -162,6 +162,10 @@ impl Kind for KubeObject {
             true => Ok(Some(live.clone())),
             false => cluster.dry_run(context, &asked, earlier.as_ref()).await,
         };
+        if is_listed && matches!(&dry_run, Ok(Some(left)) if is_outdated(&live, left)) {
+            // The second time it is read by itself.
+            return self.read(context, target).await;
+        }
         // A webhook that is silent may come back with what is planned: it forbids no plan.
         let waits = matches!(&dry_run, Err(fault) if fault.code == codes::WEBHOOK_SILENT)
             || matches!(&dry_run, Err(fault) if fault.code == codes::API_REFUSED_OBJECT)
