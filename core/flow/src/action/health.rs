@@ -9,6 +9,7 @@
 //! | `addresses` | what the operator names under `[verify]` |
 //! | `standby` | the same of a standby, for a rehearsal |
 //! | `occasion` | who asks, and what cannot fail then |
+//! | `not_waited_for` | what need not be ready when an apply ends |
 //! | `after_change` | what an apply, a rollback and a cutover end with |
 //!
 //! `all` is the one list of checks: for `honey verify`, for `honey status` and after a change. One that is not made is there
@@ -19,6 +20,7 @@ mod after_change;
 mod expected;
 mod metrics;
 mod names;
+mod not_waited_for;
 mod occasion;
 mod outside;
 mod standby;
@@ -130,6 +132,8 @@ async fn service(
     if occasion.is_change() {
         // Their store learns of a change a minute later.
         metrics = warned(metrics, instance);
+        let marked = not_waited_for::of(state, instance, occasion);
+        checks = Box::pin(not_waited_for::excuse(session, instance, &marked, checks)).await;
         // Nobody is led to a standby. Whether it could take over is for `honey readiness` to say.
         if !state.active.may_run_singletons(instance) {
             checks = checks.into_iter().map(|check| warned(check, instance)).collect();
@@ -204,12 +208,13 @@ async fn workloads(session: &Session, state: &State, instance: &str, occasion: O
         }
         return check(WORKLOADS, Err("none is recorded; `honey apply` deploys the stack".to_owned()));
     };
-    // What is wrong, and whether waiting may end that.
+    let marked = not_waited_for::of(state, instance, occasion);
+    // What is wrong, and whether waiting may end that. Kubernetes calls a rollout failed that only takes long.
     let asked = all.iter().map(|(name, _)| async {
         let (why, may_end) = match cluster.readiness(&context, name).await {
             Ok(Readiness::Ready) => return None,
             Ok(Readiness::Progressing { message }) => (visible(&message, 200), true),
-            Ok(Readiness::Failed { message }) => (visible(&message, 200), false),
+            Ok(Readiness::Failed { message }) => (visible(&message, 200), marked.contains(name)),
             Err(fault) => (text(&fault), false),
         };
         Some((format!("{}/{}: {why}", name.kind, name.name), may_end))

@@ -1,0 +1,76 @@
+//! Objects that an apply did not wait for, since their authors want that: the checks at its end do not wait for them either.
+
+use honey_cluster_ops::recorded::name_of;
+use honey_model::{Check, State, codes};
+use honey_ports::cluster::{ObjectName, Readiness};
+use honey_rules::annotations::is_not_waited_for;
+
+use super::occasion::{Occasion, warned};
+use crate::{Session, action::rehearsal::steps::context, objects};
+
+/// Those that need not be ready now. After a move all have to be: visitors were led there.
+pub(super) fn of(state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<ObjectName> {
+    if !matches!(occasion, Occasion::Applied { .. }) {
+        return Vec::new();
+    }
+    let marked = objects::recorded(state, instance).filter(|object| is_not_waited_for(object));
+    marked.filter_map(|object| name_of(object).ok()).collect()
+}
+
+/// The checks of the public names, as warnings while one of these objects is not ready: any page may need it.
+pub(super) async fn excuse(
+    session: &Session,
+    instance: &str,
+    marked: &[ObjectName],
+    checks: Vec<Check>,
+) -> Vec<Check> {
+    if marked.is_empty() || !checks.iter().any(Check::is_finding) {
+        return checks;
+    }
+    let Ok(cluster) = session.cluster(instance).await else { return checks };
+    let context = context(session, instance);
+    for name in marked {
+        if cluster.readiness(&context, name).await.is_ok_and(|found| !matches!(found, Readiness::Ready)) {
+            return checks.into_iter().map(|check| excused(check, instance)).collect();
+        }
+    }
+    checks
+}
+
+/// An ingress shows its certificate also where nothing answers behind it.
+fn excused(check: Check, instance: &str) -> Check {
+    if check.code == Some(codes::CERTIFICATE_UNFIT) { check } else { warned(check, instance) }
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::{Address, Check, Found, Outcome, Ownership, Record, State, codes};
+    use serde_json::json;
+
+    use super::{Occasion, excused, of};
+
+    #[test]
+    fn only_an_apply_ends_without_them() {
+        let mut state = State::empty("shop");
+        for (name, wait) in [("cache", "false"), ("web", "true")] {
+            let metadata = json!({ "name": name, "annotations": { "honey.dev/wait": wait } });
+            let object = json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata });
+            let found = Found::new(name, json!({ "object": object }), json!({}), Ownership::Ours);
+            let record = Record::of_found("kube-object", "honey", &found, Vec::new());
+            state.resources.insert(Address::of(&["a", "kube", "shop", "Deployment", name]), record);
+        }
+        let applied = of(&state, "a", Occasion::Applied { unchanged: &[], new_names: false });
+        assert!(applied.len() == 1 && applied[0].name == "cache", "{applied:?}");
+        for occasion in [Occasion::Verify, Occasion::Status, Occasion::Moved] {
+            assert!(of(&state, "a", occasion).is_empty(), "{occasion:?}");
+        }
+    }
+
+    #[test]
+    fn they_excuse_a_page_and_no_certificate() {
+        let fails = |code| {
+            excused(Check::judged("names", code, Err("no".to_owned())), "a").outcome == Outcome::Failed
+        };
+        assert_eq!([codes::NAMES_NOT_SERVED, codes::CERTIFICATE_UNFIT].map(fails), [false, true]);
+    }
+}
