@@ -3,7 +3,7 @@
 //! What is named may change, and so may what has to be there before it and was never applied.
 //! What these refer to is observed. What only has to come earlier and was applied before is taken
 //! as recorded: nothing is asked about it, nothing is done with it, and what comes before it does not
-//! belong to the part.
+//! belong to the part, unless it stands for that (`gathers`).
 
 use std::collections::BTreeSet;
 

@@ -85,7 +85,7 @@ async fn a_plan_lists_a_kind_and_still_finds_what_was_changed_or_cannot_be_liste
 async fn what_others_write_after_a_list_is_no_change_of_an_apply() {
     let stack = with(5, &[&format!("{SETTINGS}data: {{ a: wanted }}\n")]).await;
     stack.apply().await.unwrap();
-    let address = Address::of(&["north", "kube", "shop", "ConfigMap", "many-4"]);
+    let address = Address::of(&["north", "kube", "shop", "ConfigMap", "many-2"]);
     let wanted = stack.shop.world.store.state().resources[&address].attributes["object"].clone();
     let mut other = wanted.clone();
     other["data"]["a"] = "other".into();
