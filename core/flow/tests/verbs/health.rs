@@ -125,6 +125,9 @@ async fn a_site_that_refuses_its_visitors_does_not_pass() {
     edge_answers(&shop, "www", 401);
     assert_eq!(outcomes(&shop, &[EDGE]).await, [holds], "members get in");
     edge_answers(&shop, "www", 403);
+    shop.config.verify.tcp = serde_json::from_value(json!([{ "address": "www.shop.example:443" }])).unwrap();
+    assert_eq!(outcomes(&shop, &[EDGE]).await, [doubtful], "the edge keeps bots out");
+    shop.config.verify.tcp.clear();
     check_oneself(&mut shop, "https://www.shop.example/", 403);
     assert_eq!(outcomes(&shop, &[EDGE]).await, [doubtful], "it is meant so");
 

@@ -106,8 +106,8 @@ pub(super) fn in_doubt(subject: &str, asked: &str) -> Check {
 /// Somebody who comes as visitors do gets a 403. `outcome` is a failure, or else a warning.
 pub(super) fn refused(subject: &str, asked: &str, outcome: Outcome) -> Check {
     let text = format!("visitors may all be refused: {asked}");
-    let help = "an allow list refuses everybody where Traefik does not see who calls; where this machine is meant to be \
-                refused, a check of that name under [[verify.http]] with `status = 403` keeps it a warning";
+    let help = "an allow list refuses everybody where Traefik does not see who calls; where this machine alone is \
+                refused, as by an edge that keeps bots out, a check of that name under [[verify.tcp]] keeps it a warning";
     let finding = match outcome {
         Outcome::Failed => Diagnostic::error(codes::CHECK_FAILED, text),
         _ => Diagnostic::warning(codes::CHECK_FAILED, text),
