@@ -121,6 +121,16 @@ async fn a_site_that_refuses_its_visitors_does_not_pass() {
         );
     }
     assert_eq!(outcomes(&shop, &[ON_NODES, EDGE]).await, [holds, fails], "a node is not the edge");
+    assert!(unsettled(&shop, "north").await.contains(&EDGE.to_owned()), "the refusal is the node's");
+    shop.host("north", 1).serves(200);
+    shop.config.verify.outside = false;
+    for status in [429, 403] {
+        edge_answers(&shop, "www", status);
+        assert!(!unsettled(&shop, "north").await.contains(&EDGE.to_owned()), "{status} may be for bots");
+        assert_eq!(outcomes(&shop, &[EDGE]).await, [fails], "or for everybody");
+    }
+    shop.config.verify.outside = true;
+    shop.host("north", 1).serves(403);
     assert_eq!(outcomes(&shop, &[OUTSIDE]).await, [Some(Outcome::Undeclared)], "no firewall is to blame");
     edge_answers(&shop, "www", 401);
     assert_eq!(outcomes(&shop, &[EDGE]).await, [holds], "members get in");

@@ -41,19 +41,21 @@ pub(super) async fn ask(
     let visited = pages::visited(session, state, instance);
     let edge = async {
         if let Some(why) = without_edge(session, state.active.may_run_singletons(instance), occasion) {
-            return (Check::left_out(EDGE, why), None);
+            return (Check::left_out(EDGE, why), None, Vec::new());
         }
-        let Edge { check, gets_in, is_silent } = through_the_edge(session, &visited).await;
-        // The names may not have come round yet, or this machine does not get there.
-        (if is_silent && occasion.is_change() { warned(check, instance) } else { check }, Some(gets_in))
+        let Edge { check, gets_in, wrong } = through_the_edge(session, &visited).await;
+        (check, Some(gets_in), wrong)
     };
     let on_nodes = Box::pin(pages::ask(session, state, instance, occasion.patience()));
     let outside = Box::pin(outside::check(session, instance, &public));
-    let (on_nodes, outside, (edge, gets_in)) = futures::join!(on_nodes, outside, edge);
+    let (on_nodes, outside, (edge, gets_in, wrong)) = futures::join!(on_nodes, outside, edge);
     let (on_nodes, served) = match on_nodes {
         Ok(asked) => (on_each_node(&asked), asked.served),
         Err(why) => (Check::judged(ON_NODES, codes::CHECK_NOT_MADE, Err(why)), Vec::new()),
     };
+    // Where nothing came, the names may not have come round yet, or this machine does not get there.
+    let is_open = wrong.iter().all(|(host, status)| may_mean_a_bot(host, *status, &served));
+    let edge = if is_open && occasion.is_change() { warned(edge, instance) } else { edge };
     let nodes_serve = on_nodes.outcome != Outcome::Failed;
     let mut checks = vec![on_nodes];
     if served.is_empty() {
@@ -99,6 +101,12 @@ fn without_edge(session: &Session, leads: bool, occasion: Occasion<'_>) -> Optio
     }
 }
 
+/// Whether an answer may be the edge's own, and for this machine alone: a refusal that no node gives.
+fn may_mean_a_bot(host: &str, status: u16, served: &[Served]) -> bool {
+    let gives_it = |one: &Served| one.page.host == host && one.answer.status == Some(status);
+    matches!(status, 403 | 429) && !served.iter().any(gives_it)
+}
+
 fn on_each_node(asked: &Asked) -> Check {
     match (asked.verdict(), asked.served.iter().find_map(Served::doubt)) {
         (Ok(_), Some(doubt)) => in_doubt(ON_NODES, &doubt),
@@ -125,21 +133,21 @@ struct Edge {
     check: Check,
     /// Whether it reaches the servers, whoever is let in there.
     gets_in: bool,
-    /// All that is wrong is that nothing came.
-    is_silent: bool,
+    /// The names that got a wrong answer, with its status. Not those for which nothing came.
+    wrong: Vec<(String, u16)>,
 }
 
 /// Each name as its visitors ask for it: by the public DNS, over TLS.
 async fn through_the_edge(session: &Session, pages: &[Page]) -> Edge {
     let asked = pages.iter().map(|page| visit(session, page));
     let (mut answers, mut problems) = (Vec::new(), Vec::new());
-    let (mut gets_in, mut is_wrong) = (true, false);
+    let (mut gets_in, mut wrong) = (true, Vec::new());
     for answer in futures::future::join_all(asked).await {
         match answer {
             Ok(answer) if answer.page.is_served(Some(answer.status)) => answers.push(answer),
             Ok(answer) => {
                 gets_in &= answer.page.known == Known::Unrouted && answer.status == 404;
-                is_wrong = true;
+                wrong.push((answer.page.host.clone(), answer.status));
                 problems.push(answer.text);
             }
             Err(why) => {
@@ -149,11 +157,13 @@ async fn through_the_edge(session: &Session, pages: &[Page]) -> Edge {
         }
     }
     let check = if problems.is_empty() {
+        let refusals = answers.iter().filter(|one| one.status == 403 && is_for_all(session, one.page));
+        wrong.extend(refusals.map(|one| (one.page.host.clone(), one.status)));
         let_in(session, &answers)
     } else {
         Check::judged(EDGE, codes::CHECK_FAILED, Err(problems.join("; ")))
     };
-    Edge { check, gets_in, is_silent: !problems.is_empty() && !is_wrong }
+    Edge { check, gets_in, wrong }
 }
 
 async fn visit<'a>(session: &Session, page: &'a Page) -> Result<Answer<'a>, String> {
@@ -162,13 +172,16 @@ async fn visit<'a>(session: &Session, page: &'a Page) -> Result<Answer<'a>, Stri
     Ok(Answer { page, status, text: format!("{url}: {}", pages::described(page, status)) })
 }
 
+/// Whether nobody may be refused there.
+fn is_for_all(session: &Session, page: &Page) -> bool {
+    page.known == Known::Declared && !pages::has_own_check(session, &page.host)
+}
+
 /// What answers come to of which none is an error. Who is asked for a password has got in; who gets a 403 has not.
 fn let_in(session: &Session, answers: &[Answer<'_>]) -> Check {
     let forbidden: Vec<&Answer<'_>> = answers.iter().filter(|one| one.status == 403).collect();
     if !forbidden.is_empty() {
-        let is_for_all =
-            |page: &Page| page.known == Known::Declared && !pages::has_own_check(session, &page.host);
-        let fails = forbidden.iter().any(|one| is_for_all(one.page));
+        let fails = forbidden.iter().any(|one| is_for_all(session, one.page));
         let texts: Vec<&str> = forbidden.iter().map(|one| one.text.as_str()).collect();
         return refused(EDGE, &texts.join("; "), if fails { Outcome::Failed } else { Outcome::Warning });
     }
