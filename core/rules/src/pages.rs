@@ -54,7 +54,9 @@ impl Page {
     pub fn is_served(&self, status: Option<u16>) -> bool {
         match status {
             Some(200..=399 | 401 | 403) => true,
-            Some(400..=499) => self.known == Known::Guessed,
+            Some(404) => self.known == Known::Guessed,
+            // An ingress controller gives none of these for a name that it does not know.
+            Some(400..=499) => self.known != Known::Declared,
             _ => false,
         }
     }
@@ -324,6 +326,7 @@ mod tests {
             (Some(200), [true; 3]),
             (Some(403), [true; 3]),
             (Some(404), [false, true, false]),
+            (Some(405), [false, true, true]),
             (Some(503), [false; 3]),
             (None, [false; 3]),
         ] {
