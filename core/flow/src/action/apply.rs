@@ -9,8 +9,9 @@ mod operations;
 mod record;
 mod reopen;
 
+use honey_lowering::spec::RECORD_SET;
 use honey_model::Observed;
-use honey_plan::{Plan, Purpose};
+use honey_plan::{Action, Operation, Plan, Purpose};
 use honey_ports::store::Lock;
 
 pub use crate::applied::Applied;
@@ -96,7 +97,7 @@ async fn finish(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowErro
 async fn change(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowError> {
     let (instance, purpose) = (begun.plan.instance.clone(), begun.plan.purpose);
     let options = PlanOptions::of(&begun.plan);
-    let new_names = begun.plan.operations.iter().any(|operation| operation.address.scope() == "dns");
+    let new_names = begun.plan.operations.iter().any(makes_name);
     let mut applied = operations::execute(session, begun).await?;
     match purpose {
         Purpose::Apply => applied.verified = Some(verify(session, &instance, &options).await?),
@@ -114,6 +115,13 @@ async fn change(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowErro
         };
     }
     Ok(applied)
+}
+
+/// Whether it makes a public name. One that only leads elsewhere now, or whose edge has other settings, can be asked for at once.
+fn makes_name(operation: &Operation) -> bool {
+    operation.address.scope() == "dns"
+        && operation.kind == RECORD_SET
+        && matches!(operation.action, Action::Create | Action::Replace)
 }
 
 /// Goes on with the unfinished apply or destroy, as it was planned. What is done is not done again. Takes the state
@@ -168,4 +176,22 @@ pub async fn nothing_to_do(session: &Session, plan: &Plan, observed: &Observed) 
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::Address;
+    use honey_plan::{Action, Operation};
+
+    use super::{RECORD_SET, makes_name};
+
+    #[test]
+    fn only_a_new_name_keeps_an_apply_from_asking_the_edge() {
+        let makes = |kind: &str, action: Action| {
+            makes_name(&Operation::new(Address::of(&["dns", "www"]), kind, "names", action))
+        };
+        assert!(makes(RECORD_SET, Action::Create));
+        assert!(!makes(RECORD_SET, Action::Update), "it leads to other servers");
+        assert!(!makes("zone-settings", Action::Create), "a strict edge may refuse them all");
+    }
 }

@@ -53,7 +53,7 @@ pub async fn settled(session: &Session, instance: &str, changed: Changed) -> Res
     until_they_hold(session, instance, occasion, Duration::ZERO).await
 }
 
-/// The same after a whole apply or a rollback, whose second plan found these `unchanged`. `new_names` says whether it changed
+/// The same after a whole apply or a rollback, whose second plan found these `unchanged`. `new_names` says whether it made
 /// public names.
 ///
 /// # Errors

@@ -95,7 +95,7 @@ fn without_edge(session: &Session, leads: bool, occasion: Occasion<'_>) -> Optio
         Some("it leads to the active instance alone")
     } else if matches!(occasion, Occasion::Applied { new_names: true, .. }) {
         // Of a name that is asked for too early resolvers go on saying for long that there is none.
-        Some("the names have only just changed; `honey verify` asks in a few minutes")
+        Some("a name has only just been made; `honey verify` asks in a few minutes")
     } else {
         None
     }

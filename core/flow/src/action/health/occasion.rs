@@ -18,7 +18,7 @@ pub(in crate::action) enum Occasion<'a> {
     Applied {
         /// What its second plan has just found as it is wanted.
         unchanged: &'a [Address],
-        /// Whether it changed public names.
+        /// Whether it made public names.
         new_names: bool,
     },
     /// The active role has moved, or has come back.
