@@ -71,7 +71,7 @@ pub(super) fn finding(job: &Value, endpoints: Vec<Endpoint>, is_whole: bool) -> 
 
 /// Whether a text is an address of `PostgreSQL`, and not just the name of its usual account.
 pub(super) fn is_address(text: &str) -> bool {
-    text.split_once("://").is_some_and(|(scheme, _)| scheme.starts_with(SCHEME))
+    text.split_once("://").is_some_and(|(scheme, _)| scheme.trim_start_matches("jdbc:").starts_with(SCHEME))
 }
 
 /// What a Job is started with.
@@ -229,6 +229,7 @@ mod tests {
     #[test]
     fn the_name_of_an_account_is_no_address() {
         assert!(is_address("postgresql+psycopg://db/shop"));
+        assert!(is_address("jdbc:postgresql://db/shop"), "it may be the direct one, beside a pooler's");
         assert!(!is_address("postgres") && !is_address("redis://postgres"));
     }
 
