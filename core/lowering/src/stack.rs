@@ -89,7 +89,8 @@ impl Lowering<'_> {
         let mut releases = Releases::default();
         for (at, (entry, object)) in rendered.objects.iter().zip(objects).enumerate() {
             let Some(address) = self.object_address(&object, &kinds) else { continue };
-            releases.add(rendered.components.get(&at), &address, &object);
+            let of = rendered.components.get(&at);
+            releases.add(of, &address, &object);
             let place = place_of(&entry.phase);
             let ended = at.checked_sub(1).map(|before| rendered.objects[before].phase.as_str());
             if let Some(ended) =
@@ -110,7 +111,9 @@ impl Lowering<'_> {
             };
             let mut wanted = match secret_of_manifests(instance, &entry.object, &desired.object) {
                 Some(secret) => manifest_secret(address.clone(), &secret),
-                None => own(address.clone(), KUBE_OBJECT, &desired, "stack"),
+                None => {
+                    own(address.clone(), KUBE_OBJECT, &desired, origin(&entry.object, of.map(String::as_str)))
+                }
             };
             wanted.lifecycle = Lifecycle { once, ..lifecycle(&desired.object, entry.singleton) };
             wanted.after.clone_from(&base);
@@ -359,11 +362,16 @@ fn earlier(phases: &[String], place: usize, by_phase: &BTreeMap<&str, Vec<Addres
     nearest.cloned().unwrap_or_default()
 }
 
+/// Where the configuration has what may be wrong with an object of this component.
+fn origin(object: &Value, component: Option<&str>) -> &'static str {
+    if component == Some("builtin:acme") && object["kind"] == "Issuer" { "tls.acme.dns01" } else { "stack" }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Scopes, kind_in_address, kinds, lifecycle, placed};
+    use super::{Scopes, kind_in_address, kinds, lifecycle, origin, placed};
 
     fn object(api_version: &str, kind: &str, namespace: Option<&str>) -> Value {
         json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": "n", "namespace": namespace}})
@@ -407,6 +415,13 @@ mod tests {
             !lifecycle(&schedule, false).keep,
             "after a cutover it would change what another one changes"
         );
+    }
+
+    #[test]
+    fn the_issuer_that_honey_brings_comes_from_its_own_key() {
+        let issuer = object("cert-manager.io/v1", "Issuer", Some("a"));
+        assert_eq!(origin(&issuer, Some("builtin:acme")), "tls.acme.dns01");
+        assert_eq!(origin(&issuer, None), "stack");
     }
 
     #[test]
