@@ -5,7 +5,11 @@
 //! ours. The vendor is the lab's, behind a name server of ours. Not played are the Helm controller of k3s, whose work `helm`
 //! does here, the download of chart and images, and the chart's last check. Nobody waits until a renewal is due.
 
-#![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::print_stdout,
+    reason = "a failed step fails the test, and says what it saw"
+)]
 
 #[path = "acme/world.rs"]
 mod world;
