@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, fmt::Write as _, time::Duration};
 
 use honey_fakes::named;
+use honey_flow::Session;
 use honey_model::Address;
 
 use crate::{
@@ -50,51 +51,62 @@ async fn workloads_that_need_each_other_are_all_applied_while_the_first_ones_wai
     applied.unwrap();
 }
 
+/// Which of the many objects the calls of an operation were about that `work` made.
+async fn asked(stack: &SecretStack, operation: &str, work: impl Future<Output = ()>) -> Vec<String> {
+    let all = || stack.shop.world.script.objects(CLUSTER, operation);
+    let before = all().len();
+    Box::pin(work).await;
+    all().into_iter().skip(before).filter(|one| one.contains("/many-")).collect()
+}
+
+async fn nothing_to_do(stack: &SecretStack, session: &Session) {
+    assert_eq!(stack.plan(session).await.unwrap().plan.operations, []);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_workload_may_say_that_nobody_waits_for_it() {
-    let stack = with(1, &[&WORKLOAD.replace("{}", "{ honey.dev/wait: \"false\" }")]).await;
-    stack.shop.world.script.clear();
-    stack.apply().await.unwrap();
-    assert!(stack.shop.cluster("north").object(&named("Deployment", "many-0")).is_some());
-    assert_eq!(stack.shop.world.script.objects(CLUSTER, "wait-ready"), [""; 0]);
+    for (annotations, waits) in [("{}", true), ("{ honey.dev/wait: \"false\" }", false)] {
+        let stack = with(1, &[&WORKLOAD.replace("{}", annotations)]).await;
+        let waited = asked(&stack, "wait-ready", async { stack.apply().await.unwrap() }).await;
+        assert!(stack.shop.cluster("north").object(&named("Deployment", "many-0")).is_some());
+        assert_eq!(!waited.is_empty(), waits);
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_plan_lists_a_kind_and_still_finds_what_was_changed_or_cannot_be_listed() {
     let stack = with(40, &[SETTINGS]).await;
     stack.apply().await.unwrap();
-    let script = &stack.shop.world.script;
     let session = process(&stack.shop.world, &stack.shop.config);
-    let one_by_one = || script.objects(CLUSTER, "get").iter().filter(|one| one.contains("/many-")).count();
-    script.clear();
-    assert!(stack.plan(&session).await.unwrap().plan.is_empty());
-    assert!(one_by_one() <= 2, "{}", one_by_one());
+    let one_by_one = asked(&stack, "get", nothing_to_do(&stack, &session)).await;
+    assert!(one_by_one.len() <= 2, "{one_by_one:?}");
 
     std::fs::write(stack.folder.path().join("new.yaml"), SETTINGS.replace("NAME", "many-40")).unwrap();
     assert_eq!(stack.plan(&session).await.unwrap().plan.operations.len(), 1);
     stack.apply().await.unwrap();
-    assert!(stack.plan(&session).await.unwrap().plan.is_empty(), "what was listed before does not count");
+    // What was listed before does not count.
+    nothing_to_do(&stack, &session).await;
 
-    script.clear();
-    script.before(CLUSTER, "list", "ConfigMap").always().fail(honey_fakes::late());
-    assert!(stack.plan(&session).await.unwrap().plan.is_empty());
-    assert_eq!(one_by_one(), 41);
+    stack.shop.world.script.before(CLUSTER, "list", "ConfigMap").always().fail(honey_fakes::late());
+    assert_eq!(asked(&stack, "get", nothing_to_do(&stack, &session)).await.len(), 41);
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_others_write_after_a_list_is_no_change_of_an_apply() {
     let stack = with(5, &[&format!("{SETTINGS}data: {{ a: wanted }}\n")]).await;
     stack.apply().await.unwrap();
-    let address = Address::of(&["north", "kube", "shop", "ConfigMap", "many-2"]);
+    let session = process(&stack.shop.world, &stack.shop.config);
+    let one_by_one = asked(&stack, "get", nothing_to_do(&stack, &session)).await;
+    let mut names = (0..5).map(|number| format!("many-{number}"));
+    let listed = names.find(|name| !one_by_one.contains(&format!("ConfigMap/{name}"))).unwrap();
+    let address = Address::of(&["north", "kube", "shop", "ConfigMap", &listed]);
     let wanted = stack.shop.world.store.state().resources[&address].attributes["object"].clone();
     let mut other = wanted.clone();
     other["data"]["a"] = "other".into();
     let cluster = stack.shop.cluster("north");
     cluster.put(&other);
-    stack.shop.world.script.clear();
     stack.shop.world.script.after(CLUSTER, "list", "ConfigMap").run(move || cluster.put(&wanted));
-    let session = process(&stack.shop.world, &stack.shop.config);
-    assert!(stack.plan(&session).await.unwrap().plan.is_empty());
+    assert_eq!(asked(&stack, "get", nothing_to_do(&stack, &session)).await.len(), one_by_one.len() + 1);
 }
 
 #[tokio::test(start_paused = true)]
