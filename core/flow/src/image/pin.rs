@@ -107,7 +107,7 @@ fn not_pinned(loose: &BTreeMap<String, BTreeSet<String>>, hosts: &BTreeSet<Strin
     }
     let one = |(text, places): (&String, &BTreeSet<String>)| {
         let places: Vec<&str> = places.iter().map(String::as_str).collect();
-        format!("{} ({})", visible(text, 160), places.join(", "))
+        format!("{} ({})", visible(text, 160), honey_model::text::listed(&places, 6))
     };
     let all: Vec<String> = loose.iter().map(one).collect();
     let number = match all.len() {

@@ -57,7 +57,7 @@ pub(crate) async fn observe_part(
     }
     let total = desired.resources.len();
     session.progress.tell(Event::PhaseStarted { phase: "refresh".to_owned(), total: Some(total) });
-    for driver in session.ports.drivers.values() {
+    for driver in session.ports.drivers.values().chain(&session.driver(honey_lowering::spec::DRIVER)) {
         driver.begin_observation();
     }
     let mut run = Run::new(session, desired, state);

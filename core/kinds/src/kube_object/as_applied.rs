@@ -15,7 +15,12 @@ const NAMES: [&str; 2] = ["name", "namespace"];
 pub(super) fn is_as_applied(wanted: &Value, live: &Value) -> bool {
     let owners = live["metadata"]["managedFields"].as_array().into_iter().flatten();
     let mut owners = owners.filter(|owner| owner["subresource"] != "status");
-    let (Some(owner), None) = (owners.next(), owners.next()) else { return false };
+    let owner = match (owners.next(), owners.next()) {
+        (Some(owner), None) => owner,
+        // Who applies a name alone owns nothing: an account, say.
+        (None, _) => return ownable(wanted).as_object().is_some_and(Map::is_empty),
+        _ => return false,
+    };
     // Fields are named as in the version by which they were applied.
     let is_honeys = owner["manager"] == FIELD_MANAGER
         && owner["operation"] == "Apply"
@@ -125,6 +130,13 @@ mod tests {
     #[test]
     fn defaults_and_a_status_are_no_change() {
         assert!(is_as_applied(&wanted(), &live()));
+    }
+
+    #[test]
+    fn a_name_alone_is_as_applied_where_nobody_owns_anything() {
+        let account = json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "web"}});
+        assert!(is_as_applied(&account, &account));
+        assert!(!is_as_applied(&account, &live()), "honey owns what it would give up");
     }
 
     #[test]

@@ -166,8 +166,7 @@ impl Drivers for AllDrivers<'_> {
 
 fn limits(session: &Session) -> Limits {
     let settings = &session.config.limits;
-    let plugins = session.ports.drivers.keys().filter(|name| *name != DRIVER);
-    let per_driver = plugins.map(|name| (name.clone(), settings.per_plugin)).collect();
+    let per_driver = session.ports.drivers.keys().map(|name| (name.clone(), settings.per_plugin)).collect();
     Limits {
         parallel: settings.parallel,
         per_driver,
