@@ -2,7 +2,7 @@
 //!
 //! Compared is what an operator types on a built cluster: `honey apply --only stack --yes` and `kubectl apply
 //! --server-side` on an empty namespace, `honey plan --only stack` and `kubectl diff --server-side` with nothing to
-//! change. honey's figures have all that its command does: a dry run of every object before, the journal, and the
+//! change. honey's figures have all that its command does: the plan before, the journal, and the
 //! comparison afterwards. Its workloads say that nobody waits for them, as kubectl does not. Beside both stand the bare
 //! requests: no tool is faster on the same machine, so that line says how far ahead of kubectl anybody can be there.
 //!

@@ -2,8 +2,9 @@
 //! workload. At the end a second node joins, and a client asks for a page while honey changes what serves it.
 //!
 //! Boxes with the stand-in for k3s: real etcd, Kubernetes and pods. Before each apply the namespace is made anew.
-//! honey is called as an operator calls it on a built cluster, so its time has a dry run of every object before the apply,
-//! its journal and the comparison afterwards, which kubectl does not do. Neither waits for controllers.
+//! honey is called as an operator calls it on a built cluster, so its time has a plan before the apply, its journal, the
+//! revision and the comparison afterwards, which kubectl does not do. Neither waits for controllers. honey has the objects on
+//! record from the round before: of one that it never applied, its plan makes a dry run on top.
 //!
 //! For `cargo xtask bench deploy`: called with the honey and the kubectl to measure, it prints one JSON document and judges
 //! nothing. What each round took goes to standard error.
