@@ -10,12 +10,13 @@ use async_trait::async_trait;
 use honey_model::{Fault, FaultClass, Secret};
 use honey_ports::cluster::{Cluster, Clusters};
 use kube::{
-    Client, Config,
+    Config,
     config::{KubeConfigOptions, Kubeconfig},
 };
 
 use crate::{
     access::{Access, Endpoint},
+    client,
     cluster::KubeCluster,
     fault::{self, shown},
 };
@@ -82,11 +83,8 @@ async fn connect(kubeconfig: &Secret) -> Result<KubeCluster, Fault> {
         let name = url.authority().map(ToString::to_string).unwrap_or_default();
         config.cluster_url = url;
         config.connect_timeout = Some(CONNECT_TIMEOUT);
-        config.default_retry = false;
-        // `HTTPS_PROXY` is read with a kubeconfig, without `NO_PROXY`, and this client has no proxies.
-        config.proxy_url = None;
-        let client = Client::try_from(config)
-            .map_err(|error| fault::from_kube("cannot use the kubeconfig", &error))?;
+        let client =
+            client::of(&config).map_err(|error| fault::from_kube("cannot use the kubeconfig", &error))?;
         endpoints.push(Endpoint { name, client });
     }
     Ok(KubeCluster::new(Access::new(endpoints)))

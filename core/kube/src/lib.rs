@@ -11,6 +11,7 @@
 mod access;
 mod apply;
 mod calls;
+mod client;
 mod cluster;
 mod connect;
 mod deletion;
