@@ -111,12 +111,12 @@ pub(crate) fn has_own_check(session: &Session, host: &str) -> bool {
     hosts.any(|one| one.eq_ignore_ascii_case(host))
 }
 
-/// The pages of [`visited`] as servers are asked for them. An edge may answer for a name by itself, as with a redirect: where
-/// it can be asked, its answer decides.
+/// The pages of [`visited`] as far as a run depends on them. A name that nothing routes is in doubt, and stops none: an edge may
+/// answer for it by itself, as with a redirect, or its Ingress comes with the next apply.
 pub(crate) fn public(session: &Session, state: &State, instance: &str) -> Vec<Page> {
     let mut pages = visited(session, state, instance);
     for page in &mut pages {
-        if page.known == Known::Unrouted && edge_can_be_asked(session) {
+        if page.known == Known::Unrouted {
             page.known = Known::Guessed;
         }
     }

@@ -169,7 +169,7 @@ async fn the_404_of_an_ingress_controller_is_no_success() {
     edge_answers(&shop, "old", 301);
     assert_eq!(outcomes(&shop, &all).await, [open, open, Some(Outcome::Ok)], "the edge answers by itself");
     shop.config.dns.as_mut().unwrap().proxied = false;
-    assert_eq!(outcomes(&shop, &all).await, [fails, fails, open]);
+    assert_eq!(outcomes(&shop, &all).await, [open, fails, open]);
     check_oneself(&mut shop, "https://old.shop.example:8443/health", 200);
     assert_eq!(outcomes(&shop, &all).await, [open; 3], "it is for something else");
 }

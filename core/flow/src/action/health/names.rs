@@ -38,7 +38,10 @@ pub(super) async fn ask(
     if !pages::lead_anywhere(state, instance) {
         return undeclared("the stack has no Ingress for the public names");
     }
-    let visited = pages::visited(session, state, instance);
+    // Who asks as visitors do finds a name without a route wanting, but not at the end of a run.
+    let visited =
+        if occasion.is_change() { public.clone() } else { pages::visited(session, state, instance) };
+    let come_straight = session.config.dns.as_ref().is_none_or(|dns| !dns.proxied);
     let edge = async {
         if let Some(why) = without_edge(session, state.active.may_run_singletons(instance), occasion) {
             return (Check::left_out(EDGE, why), None, Vec::new());
@@ -47,7 +50,7 @@ pub(super) async fn ask(
         (check, Some(gets_in), wrong)
     };
     let on_nodes = Box::pin(pages::ask(session, state, instance, occasion.patience()));
-    let outside = Box::pin(outside::check(session, instance, &public));
+    let outside = Box::pin(outside::check(session, instance, if come_straight { &visited } else { &public }));
     let (on_nodes, outside, (edge, gets_in, wrong)) = futures::join!(on_nodes, outside, edge);
     let (on_nodes, served) = match on_nodes {
         Ok(asked) => (on_each_node(&asked), asked.served),
