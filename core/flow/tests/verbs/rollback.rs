@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use honey_fakes::{ANY, Shop, for_good, named};
+use honey_fakes::{ANY, Shop, context, for_good, named};
 use honey_flow::{
     FlowError, Session,
     action::{
@@ -20,6 +20,7 @@ use honey_model::{
     Address, Code, Fault, FaultClass, Found, Outcome, Ownership, Record, Secret, Severity,
     revision::RevisionName, value,
 };
+use honey_ports::cluster::Cluster as _;
 use honey_rules::{
     lease::{self, ImageCommand},
     start_fence,
@@ -317,6 +318,26 @@ async fn a_part_that_was_applied_after_a_rollback_is_as_declared() {
     let checks = health(&process(&shop.world, &shop.config), "north").await.unwrap();
     let found = checks.iter().find(|check| check.subject == "configuration").unwrap();
     assert_eq!(found.outcome, Outcome::Ok, "{found:?}");
+}
+
+/// No revision has it, so the plan of one does not look at it.
+#[tokio::test(start_paused = true)]
+async fn a_secret_of_the_configuration_is_missed_after_a_rollback_too() {
+    let stack = SecretStack::new(generated()).await;
+    let shop = &stack.shop;
+    let mut state = shop.world.store.state();
+    state.rolled_back.insert("north".to_owned(), revisions(shop).await[0].0);
+    shop.world.store.set_state(state);
+    let verified = async || {
+        let checks = health(&process(&shop.world, &shop.config), "north").await.unwrap();
+        let found = checks.iter().find(|check| check.subject == "secrets");
+        found.unwrap_or_else(|| panic!("{checks:#?}")).clone()
+    };
+    let before = verified().await;
+    assert_eq!(before.outcome, Outcome::Ok, "{before:?}");
+    shop.cluster("north").delete(&context(&["north", "stack"]), &named("Secret", "app")).await.unwrap();
+    let after = verified().await;
+    assert!(after.is_finding() && after.text.contains("applied and gone: Secret/app"), "{after:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,7 +4,7 @@
 use honey_cluster_ops::recorded::name_of;
 use honey_lowering::spec::KUBE_SECRET;
 use honey_model::{
-    Address, Check, Diagnostic, Fault, Record, State, codes, revision::RevisionName, text::listed,
+    Address, Check, Diagnostic, Fault, Outcome, Record, State, codes, revision::RevisionName, text::listed,
 };
 use honey_ports::cluster::ObjectName;
 
@@ -73,7 +73,28 @@ async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check>
         }
     };
     let differing: Vec<&Address> = plan.operations.iter().map(|operation| &operation.address).collect();
-    compared(session, &differing, &plan.unchanged)
+    let mut checks = compared(session, &differing, &plan.unchanged);
+    if state.rolled_back.contains_key(instance) {
+        // The plan of a revision leaves out what no rollback changes, such as the Secrets of the configuration.
+        for (subject, kinds) in EXPECTED {
+            if let Some(check) = checks.iter_mut().find(|check| check.subject == subject) {
+                let found = Box::pin(there(session, state, instance, subject, kinds)).await;
+                *check = together(check.clone(), found);
+            }
+        }
+    }
+    checks
+}
+
+/// One line of what a plan of a part says, and of whether all is there.
+fn together(by_plan: Check, found: Check) -> Check {
+    match (by_plan.outcome, found.outcome) {
+        (Outcome::Failed, Outcome::Failed) => {
+            Check { text: format!("{}; {}", by_plan.text, found.text), ..by_plan }
+        }
+        (Outcome::Undeclared, _) | (_, Outcome::Failed) => found,
+        _ => by_plan,
+    }
 }
 
 fn compared(session: &Session, differing: &[&Address], unchanged: &[Address]) -> Vec<Check> {
