@@ -2,7 +2,7 @@
 //!
 //! | File | What it checks |
 //! |---|---|
-//! | `expected` | that policies, accounts, budgets and secrets are as they are declared |
+//! | `expected` | that policies, accounts, budgets and secrets are as they are declared, and ingresses and services there |
 //! | `names` | the public names: on each node, their certificates, through the edge |
 //! | `outside` | the same names at the servers' public addresses |
 //! | `metrics` | that metrics of the cluster arrive in their store |

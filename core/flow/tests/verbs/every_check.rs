@@ -117,6 +117,33 @@ async fn a_policy_that_is_gone_is_an_alarm_and_fails_a_move() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_ingress_or_a_service_that_is_gone_fails_verify_and_a_move_and_is_an_alarm() {
+    const ROUTES: &str = "ingresses and services";
+    for (version, kind) in [("networking.k8s.io/v1", "Ingress"), ("v1", "Service")] {
+        let shop = shop();
+        let object = json!({ "apiVersion": version, "kind": kind,
+            "metadata": { "name": "admin", "namespace": "shop" } });
+        record(&shop, "north", &object);
+        let seen = async || {
+            let session = process(&shop.world, &shop.config);
+            let verified = health(&session, "north").await.unwrap();
+            let alarms = status(&session, |_| None, None).await.unwrap().alarms;
+            let is_alarm = alarms
+                .iter()
+                .any(|alarm| matches!(alarm, Alarm::CheckFailed { check, .. } if check == ROUTES));
+            (one(&verified, ROUTES).clone(), is_alarm)
+        };
+        let (check, is_alarm) = seen().await;
+        assert!(check.is_finding() && is_alarm, "{check:?}");
+        assert_eq!(check.text, format!("applied and gone: {kind}/admin"));
+        assert_eq!(ended(&shop, "north").await.unwrap_err(), [ROUTES]);
+        shop.cluster("north").put(&object);
+        let (check, is_alarm) = seen().await;
+        assert_eq!((check.outcome, is_alarm), (Outcome::Ok, false), "{check:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_standby_is_asked_for_its_names_and_says_what_it_has_not() {
     let mut shop = shop();
     shop.config.verify.http = vec![HttpCheck { url: FRONT.to_owned(), status: None, contains: None }];

@@ -44,13 +44,14 @@ pub(crate) async fn abort(shop: &Shop) -> Result<CutoverOutcome, FlowError> {
     cutover::abort(&process(&shop.world, &shop.config)).await
 }
 
-/// The stack of an instance has an `Ingress` for the shop's name, with this `tls`.
+/// The stack of an instance has an `Ingress` for the shop's name, with this `tls`; so has its cluster.
 pub(crate) fn serve_name(shop: &Shop, instance: &str, tls: &Value) {
     let path = json!({ "path": "/", "backend": { "service": { "name": "web" } } });
     let ingress = json!({ "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
         "metadata": { "name": "web", "namespace": "shop" },
         "spec": { "tls": tls, "rules": [{ "host": "www.shop.example", "http": { "paths": [path] } }] } });
     record(shop, instance, &ingress);
+    shop.cluster(instance).put(&ingress);
 }
 
 /// The stack of an instance has this object, by the state.

@@ -1,5 +1,5 @@
-//! What the configuration declares and nothing waits for: policies, accounts, budgets, secrets. A cluster without them runs
-//! on, and nobody notices.
+//! What the configuration declares and nothing waits for: policies, accounts, budgets, secrets, ingresses and services. A
+//! cluster without them runs on, and nobody notices.
 
 use honey_cluster_ops::recorded::name_of;
 use honey_lowering::spec::KUBE_SECRET;
@@ -23,6 +23,8 @@ const EXPECTED: [(&str, &[&str]); 4] = [
     ("disruption budgets", &["PodDisruptionBudget"]),
     ("secrets", &["Secret"]),
 ];
+/// What leads to the pods. These only have to be there: an edit of one that is not applied yet is no fault of what runs.
+const ROUTES: (&str, &[&str]) = ("ingresses and services", &["Ingress", "Service"]);
 /// Objects that one line names.
 const NAMED: usize = 4;
 /// Objects of one line that a cluster is asked for at once.
@@ -37,7 +39,7 @@ pub(super) async fn checks(
     instance: &str,
     occasion: Occasion<'_>,
 ) -> Vec<Check> {
-    match occasion {
+    let mut checks = match occasion {
         Occasion::Verify => planned(session, state, instance).await,
         Occasion::Applied { unchanged, .. } => compared(session, &[], unchanged),
         Occasion::Status | Occasion::Moved => {
@@ -49,7 +51,15 @@ pub(super) async fn checks(
             }
             checks
         }
+    };
+    if session.config.stack.is_some() {
+        let (subject, kinds) = ROUTES;
+        checks.push(match occasion {
+            Occasion::Applied { unchanged, .. } => judge(subject, kinds, &[], unchanged),
+            _ => Box::pin(there(session, state, instance, subject, kinds)).await,
+        });
     }
+    checks
 }
 
 /// Compares an instance with what is declared for it: the configuration, or the revision that it runs since a rollback. Another
