@@ -122,6 +122,15 @@ pub fn ran_as_singleton(state: &State, named: &str) -> bool {
     all.any(|(_, object)| is_single_job(object) && is_called(object, named))
 }
 
+/// Whether `wanted` is a migration that ran at this address, and with another image, another command or other settings.
+pub fn is_changed_migration(state: &State, address: &Address, wanted: &Value) -> bool {
+    let instance = address.scope();
+    let done = state.resources.get(address).and_then(|record| record.attributes.get("object"));
+    is_job(wanted)
+        && is_marked(wanted)
+        && done.is_some_and(|done| !same_work((instance, done), (instance, wanted)))
+}
+
 /// What an operator reads of a Job that runs here because nobody is recorded to have completed it.
 pub fn will_run(instance: &str, job: &str) -> Diagnostic {
     let name = visible(job, 100);

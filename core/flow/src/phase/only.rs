@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
 use honey_model::{Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, value};
 use honey_plan::{Part, Selection};
-use honey_rules::images::places;
+use honey_rules::{active_only::is_changed_migration, images::places};
 
 use super::prepare::{self, Wanted};
 use crate::{FlowError, Session, image::stand_in::original, phase::prepared::Prepared};
@@ -47,6 +47,7 @@ pub(crate) async fn wanted(
         let mut also: BTreeSet<Address> = also.iter().cloned().chain(in_front(selection, desired)).collect();
         let named = Part::of(selection, desired, request.state, &also, &refers);
         also.extend(programs(&named, desired));
+        also.extend(migrations(&named, desired, request.state));
         Part::of(selection, desired, request.state, &also, &refers)
     };
     let mut images = BTreeSet::new();
@@ -130,6 +131,30 @@ fn programs(part: &Part, desired: &Desired) -> Vec<Address> {
     let is_program =
         |address: &&Address| desired.resources.get(*address).is_some_and(|one| one.kind == LEASE_PROGRAM);
     before.filter(is_program).cloned().collect()
+}
+
+/// The migrations that selected objects and the pods of a part wait for, also through others, and that are not wanted as they ran:
+/// new code must not meet the old schema. One with a stand-in for its image is among them until that has been asked for.
+fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
+    let mut waiting: Vec<&Resource> =
+        part.observed().iter().filter_map(|address| desired.resources.get(address)).collect();
+    waiting.retain(|one| {
+        let object = one.desired.get("object");
+        object.is_some_and(|object| part.selection().selects(&one.address) || !places(object).is_empty())
+    });
+    let mut seen: BTreeSet<&Address> = BTreeSet::new();
+    let mut changed = Vec::new();
+    while let Some(resource) = waiting.pop() {
+        for before in resource.after.iter().filter_map(|address| desired.resources.get(address)) {
+            if seen.insert(&before.address) {
+                waiting.push(before);
+                if is_changed_migration(state, &before.address, &before.desired["object"]) {
+                    changed.push(before.address.clone());
+                }
+            }
+        }
+    }
+    changed
 }
 
 /// What a resource is made from: references, and what the pods of a workload are started with.

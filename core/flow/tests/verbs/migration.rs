@@ -3,7 +3,8 @@
 use honey_fakes::{Shop, named};
 use honey_flow::{
     FlowError,
-    action::{apply, cutover, plan_options::PlanOptions, rollback},
+    action::{apply, cutover, plan::plan, plan_options::PlanOptions, rollback},
+    phase::only::selection,
 };
 use honey_model::{Diagnostic, Severity};
 use honey_ports::probe::HttpAnswer;
@@ -121,6 +122,40 @@ fn release(stack: &SecretStack, api: u32, migration: u32) {
         )
         .unwrap();
     }
+}
+
+/// Whether the plan of one object has the migration, and whether it says that this runs.
+async fn migrates(stack: &SecretStack, object: &str) -> (bool, bool) {
+    let session = process(&stack.shop.world, &stack.shop.config);
+    let only = Some(selection(&[format!("north/kube/shop/{object}")], "north"));
+    let options = PlanOptions { only, ..PlanOptions::default() };
+    let planned = Box::pin(plan(&session, "north", &options)).await.unwrap();
+    (
+        planned.plan.operations.iter().any(|one| one.address.name() == "migrate"),
+        planned.plan.diagnostics.iter().any(|one| one.code == "HNY0686"),
+    )
+}
+
+/// Its name is the same with every image.
+#[tokio::test(start_paused = true)]
+async fn a_part_brings_the_migration_that_it_waits_for_where_that_has_changed() {
+    let stack = SecretStack::new(generated()).await;
+    release(&stack, 1, 1);
+    stack.apply().await.unwrap();
+    release(&stack, 2, 1);
+    assert_eq!(migrates(&stack, "Deployment/api").await, (false, false));
+    release(&stack, 2, 2);
+    assert_eq!(migrates(&stack, "Deployment/api").await, (true, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_part_says_of_no_job_outside_of_it_that_it_runs() {
+    let stack = SecretStack::new(generated()).await;
+    release(&stack, 1, 1);
+    stack.apply().await.unwrap();
+    assert_eq!(migrates(&stack, "Secret/app").await, (false, false));
+    release(&stack, 2, 2);
+    assert_eq!(migrates(&stack, "Secret/app").await, (false, false));
 }
 
 #[tokio::test(start_paused = true)]
