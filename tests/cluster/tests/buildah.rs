@@ -82,7 +82,7 @@ fn what_buildah_pushes_is_for_the_clusters_processor_and_is_pinned_by_its_digest
     assert_eq!(pushed(&gitea, "latest").0, digest);
     assert_eq!(image["architecture"], "arm64");
     assert_eq!(image["config"]["Labels"]["greeting"], "good day");
-    assert!(!told(&operator).contains("--no-cache"), "it was right at once");
+    assert!(!recorded(&operator).contains("--no-cache"), "it was right at once");
 
     // The cache has every layer of it, for the other processor.
     operator.edit("arm64", "amd64");
@@ -91,13 +91,13 @@ fn what_buildah_pushes_is_for_the_clusters_processor_and_is_pinned_by_its_digest
     assert_eq!(pushed(&gitea, "latest").0, digest);
     assert_eq!(image["architecture"], "amd64");
 
-    let before = told(&operator);
+    let before = recorded(&operator);
     let pinned = operator.honey(&["build", "--skip-build", "--tag", &commit, "--json"]).code(0);
     let expected = format!("{registry}/boss/api:{commit}@{digest}");
     assert_eq!(document(&pinned)["images"]["api"], expected);
     let configuration = fs::read_to_string(operator.project().join("honey.toml")).unwrap();
     assert!(configuration.contains(&format!("api = \"{expected}\"\n")), "{configuration}");
-    assert_eq!(told(&operator), before, "nothing is built");
+    assert_eq!(recorded(&operator), before, "nothing is built");
 
     for text in [before, refused.output(), first.output(), second.output(), pinned.output()] {
         assert!(!text.contains(password) && !text.contains(gitea.token()), "{text}");
@@ -137,7 +137,7 @@ fn shell(operator: &Operator, line: &str) -> String {
 }
 
 /// The arguments of every buildah so far.
-fn told(operator: &Operator) -> String {
+fn recorded(operator: &Operator) -> String {
     fs::read_to_string(operator.home().join("told")).unwrap()
 }
 
