@@ -5,6 +5,8 @@
 //! change. honey's figures have all that its command does: the plan before, the journal, and the
 //! comparison afterwards. Its workloads say that nobody waits for them, as kubectl does not. Beside both stand the bare
 //! requests: no tool is faster on the same machine, so that line says how far ahead of kubectl anybody can be there.
+//! That is little where the server has two cores and shares them. So the applies are also measured as an operator has
+//! them, with the server some way off.
 //!
 //! kubectl has no part in the last figures: what a client notices while honey changes what serves it.
 
@@ -67,6 +69,8 @@ pub(super) fn measure(honey: &Path, kubectl: &Path) -> Result<Vec<Line>, Failure
         bare("/small", "the bare requests for these, ahead of kubectl")?,
         beside("/large/apply", "apply --only stack, 2 000 new objects", "apply", 5.0)?,
         bare("/large", "the bare requests for those, ahead of kubectl")?,
+        beside("/distant/small", "70 new objects, 40 ms of delay", "apply", 3.0)?,
+        beside("/distant/large", "2 000 new objects, 40 ms of delay", "apply", 5.0)?,
         Line::limit("deploy", "2 000 through 1 000 objects: linear is 2", "x", growth, 2.2),
         Line::limit("deploy", "peak memory of 2 000 objects", "MB", megabytes, 150.0),
         beside("/small/plan", "plan --only stack, 70 objects, no changes", "diff", 3.0)?,

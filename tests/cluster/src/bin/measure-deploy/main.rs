@@ -1,5 +1,6 @@
 //! Stacks on a real API server, by honey and by kubectl in turn: 70 objects, 2 000 objects, and another image for one
-//! workload. At the end a second node joins, and a client asks for a page while honey changes what serves it.
+//! workload; the applies also through a cable with a delay. At the end a second node joins, and a client asks for a page
+//! while honey changes what serves it.
 //!
 //! Boxes with the stand-in for k3s: real etcd, Kubernetes and pods. Before each apply the namespace is made anew.
 //! honey is called as an operator calls it on a built cluster, so its time has a plan before the apply, its journal, the
@@ -16,8 +17,10 @@ mod objects;
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
+    time::Duration,
 };
 
+use honey_boxes::{Link, TestBox};
 use honey_cluster_tests::{Operator, TestCluster, Visitor, test_cluster::until, visitor::ask};
 use serde_json::{Value, json};
 
@@ -30,6 +33,8 @@ const LARGE: usize = 2000;
 const MANY: usize = 5;
 /// The same where one takes minutes.
 const FEW: usize = 3;
+/// There and back, as between an operator and a data center in the same part of the world.
+const DELAY: Duration = Duration::from_millis(40);
 
 fn main() -> Result<(), String> {
     let mut programs = std::env::args_os().skip(1).map(PathBuf::from);
@@ -42,14 +47,23 @@ fn main() -> Result<(), String> {
     bench.build();
     // Each stack has all objects of the one before: an apply only makes some.
     let small = bench.stack(SMALL, MANY);
+    let small_distant = bench.distant(cluster.server(1), SMALL, FEW);
     let half = bench.half();
     let large = bench.stack(LARGE, FEW);
+    let large_distant = bench.distant(cluster.server(1), LARGE, 1);
     let redeploy = bench.redeploy();
     let address: IpAddr = cluster.server(1).ipv4().parse().expect("a box has an address");
     let visits = bench.visits(SocketAddr::new(address, PORT));
     println!(
         "{}",
-        json!({ "small": small, "half": half, "large": large, "redeploy": redeploy, "visits": visits })
+        json!({
+            "small": small,
+            "half": half,
+            "large": large,
+            "distant": { "small": small_distant, "large": large_distant },
+            "redeploy": redeploy,
+            "visits": visits,
+        })
     );
     Ok(())
 }
@@ -112,6 +126,26 @@ impl Bench<'_> {
             "plan": { "honey": median(plans), "kubectl": median(diffs) },
             "mebibytes": most,
         })
+    }
+
+    /// Medians of so many applies by each in turn, on a server at the end of a long cable.
+    fn distant(&self, server: &TestBox, size: usize, rounds: usize) -> Value {
+        write(self.operator, size);
+        let delayed = |apply: &dyn Fn() -> f64| {
+            self.empty();
+            server.slow(Link { delay: DELAY / 2, ..Link::default() }).expect("a cable with a delay");
+            let seconds = apply();
+            server.heal().expect("the cable as it was");
+            seconds
+        };
+        let round = |_| {
+            let kubectl = delayed(&|| self.by_kubectl(&["apply", "--server-side", "-f", "k8s"]));
+            let honey = delayed(&|| self.by_honey(&["apply", "--only", "stack", "--yes"]).0);
+            let pair = Pair { honey, kubectl };
+            eprintln!("{size} objects, {DELAY:?} away: {pair:?}");
+            pair
+        };
+        medians(&(0..rounds).map(round).collect::<Vec<_>>())
     }
 
     /// Median seconds of honey's apply of half of the larger stack: beside the whole one it shows how time grows.
