@@ -104,6 +104,8 @@ pub struct Rendered {
     pub objects: Option<StackObjects>,
     /// Recorded, not wanted here, and left alone.
     pub kept: BTreeSet<Address>,
+    /// Names of Jobs that run here because nobody is recorded to have completed them.
+    pub new_jobs: Vec<String>,
     /// Worth knowing.
     pub diagnostics: Vec<Diagnostic>,
 }
@@ -177,9 +179,9 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
     same::keep_names(&mut rendered, &follow::Running::new(state, instance));
     // What was done is recorded with its digests.
     let active_only::Sorted { kept, new } = active_only::sort(&mut rendered, instance, active, state);
-    let known = new.iter().filter(|job| !stand_in::is_in(job));
-    let mut diagnostics: Vec<Diagnostic> = known.map(|job| active_only::will_run(instance, job)).collect();
-    diagnostics.extend(doubts.into_iter().filter(|_| active.may_run_singletons(instance)).chain(hooks));
+    let new_jobs: Vec<String> = new.into_iter().filter(|job| !stand_in::is_in(job)).collect();
+    let mut diagnostics: Vec<Diagnostic> =
+        doubts.into_iter().filter(|_| active.may_run_singletons(instance)).chain(hooks).collect();
     if let Some(leader) = follow::leader(active, instance) {
         let leading = follow::Running::new(state, leader);
         let mut different = follow::follow(&mut rendered, &leading, ahead);
@@ -229,7 +231,7 @@ pub async fn render(session: &Session, request: &Request<'_>) -> Result<Rendered
         .extend(unguarded::warning(&session.config).filter(|_| objects.iter().any(|one| one.singleton)));
     know_singletons(session, &objects).await;
     let objects = StackObjects { phases, secrets_phase, objects, homes, components, hidden };
-    Ok(Rendered { objects: Some(objects), kept, diagnostics })
+    Ok(Rendered { objects: Some(objects), kept, new_jobs, diagnostics })
 }
 
 /// The main source with what a Helm chart is given of its release.

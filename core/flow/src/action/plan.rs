@@ -198,7 +198,7 @@ async fn compare(
         decide(session, instance, Purpose::Apply, options, part, &desired, &observed, &known, diagnostics)?;
     Box::pin(phases.check_operations(&plan, &desired, &live)).await?;
     Box::pin(phases.explain(&mut plan, &desired, &observed)).await;
-    phases.annotate(&mut plan);
+    phases.annotate(&mut plan, &wanted.new_jobs);
     let plan = phases.with_inputs(plan, sizes, digest).await;
     Ok((plan, desired, observed))
 }

@@ -33,6 +33,8 @@ pub struct Wanted {
     pub desired: Desired,
     /// Recorded, not wanted, and left alone: no orphans.
     pub kept: BTreeSet<Address>,
+    /// Names of Jobs that run because nobody is recorded to have completed them.
+    pub new_jobs: Vec<String>,
     /// Worth knowing.
     pub diagnostics: Vec<Diagnostic>,
     /// The sizes of machines for which the configuration names none.
@@ -68,6 +70,7 @@ pub(crate) async fn wanted(
         return Ok(Wanted {
             desired,
             kept: BTreeSet::new(),
+            new_jobs: Vec::new(),
             diagnostics: Vec::new(),
             sizes: Sizes::default(),
         });
@@ -90,7 +93,8 @@ pub async fn desired(
 ) -> Result<Wanted, FlowError> {
     let key = operator_key(session).await?;
     let request = stack::Request { prepared, instance, active, state, ahead };
-    let stack::Rendered { objects, mut kept, mut diagnostics } = stack::render(session, &request).await?;
+    let stack::Rendered { objects, mut kept, new_jobs, mut diagnostics } =
+        stack::render(session, &request).await?;
     diagnostics.extend(Box::pin(image::at_risk::check(session, state)).await);
     let scopes = scopes(session, instance, objects.as_ref()).await?;
     let sizes = size::choose(session, instance, state).await?;
@@ -105,7 +109,7 @@ pub async fn desired(
     let mut desired = lowered(session, instance, active, answers)?;
     k3s_order::keep(&mut desired, state);
     kept.extend(networks_in_use(&desired, state));
-    Ok(Wanted { desired, kept, diagnostics, sizes })
+    Ok(Wanted { desired, kept, new_jobs, diagnostics, sizes })
 }
 
 /// Networks that honey made and the configuration names by now instead of asking for one: the machines are in them.

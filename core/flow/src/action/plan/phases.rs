@@ -3,7 +3,7 @@
 use std::{borrow::Cow, collections::BTreeSet};
 
 use honey_lowering::spec::DRIVER;
-use honey_model::{Address, Desired, Diagnostic, Digest, MACHINE, Observed, State, codes};
+use honey_model::{Address, Desired, Diagnostic, Digest, MACHINE, Observed, State};
 use honey_plan::{Action, Operation, Part, Plan, Reason};
 use honey_rules::active_only::will_run;
 
@@ -220,13 +220,19 @@ impl<'a> Phases<'a> {
         entry::decide(session, plan, desired, observed, state).await;
     }
 
-    /// Adds the warnings that follow from the operations, and marks those that an abandoned run had begun. That a Job runs is
-    /// said only of those that have an operation: the whole stack is rendered for a part, too.
-    pub(super) fn annotate(self, plan: &mut Plan) {
+    /// Adds the warnings that follow from the operations, and marks those that an abandoned run had begun. That one of
+    /// `new_jobs` runs is said once, and only where it has an operation: the whole stack is rendered for a part, too.
+    pub(super) fn annotate(self, plan: &mut Plan, new_jobs: &[String]) {
         let Self { session, instance, options, state, .. } = self;
         let jobs = plan.operations.iter().filter(|one| one.address.object_kind() == Some("Job"));
-        let notes: Vec<String> = jobs.map(|job| will_run(instance, job.address.name()).summary).collect();
-        plan.diagnostics.retain(|one| one.code != codes::ACTIVE_ONLY_JOB || notes.contains(&one.summary));
+        let mut planned: BTreeSet<&str> = jobs.map(|job| job.address.name()).collect();
+        let notes: Vec<Diagnostic> = new_jobs
+            .iter()
+            .filter(|job| planned.remove(job.as_str()))
+            .map(|job| will_run(instance, job))
+            .filter(|note| !session.config.diagnostics.acknowledges(note))
+            .collect();
+        plan.diagnostics.extend(notes);
         if options.revision.is_none() {
             let undone = revision::undone(plan, state);
             plan.diagnostics.extend(undone.filter(|one| !session.config.diagnostics.acknowledges(one)));
