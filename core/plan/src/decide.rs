@@ -1,10 +1,10 @@
 //! What happens to one resource, and why.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use honey_model::{
     Address, Code, Diagnostic, Fault, Found, KindSchema, Lifecycle, Observation, Ownership, Record, Resource,
-    State, codes, text::listed, value::Reference,
+    State, codes, value::Reference,
 };
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use crate::{
     Action, FieldChange, Operation, Reason,
     compare::{Lookup, Resolution, all_fields, compare, compare_found, reissued},
     reason::Stays,
-    table::{Node, Table},
+    table::Node,
 };
 
 /// The code of what could not be read.
@@ -312,32 +312,4 @@ fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
         Diagnostic::error(code, format!("{} {what}: {fault}{cause}", node.address)).at(node.origin());
     diagnostic.help.clone_from(&fault.help);
     diagnostic
-}
-
-/// One failure that kept several things from being read is reported once, at the first of them.
-pub(crate) fn fold_failures(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
-    fn address(finding: &Diagnostic) -> Option<&str> {
-        [UNREADABLE, NOT_OFFERED].contains(&finding.code).then(|| finding.summary.split(' ').next()).flatten()
-    }
-    let reported: HashSet<String> = found.iter().filter_map(address).map(str::to_owned).collect();
-    let mut groups: Vec<(&Fault, Vec<&str>)> = Vec::new();
-    for node in table.nodes.iter().filter(|node| reported.contains(node.address.as_str())) {
-        let Some(Observation::Failed(fault)) = node.observation else { continue };
-        match groups.iter_mut().find(|(known, _)| known.is_same_failure(fault)) {
-            Some((_, addresses)) => addresses.push(node.address.as_str()),
-            None => groups.push((fault, vec![node.address.as_str()])),
-        }
-    }
-    let mut others: HashSet<&str> = HashSet::new();
-    let mut first: HashMap<&str, String> = HashMap::new();
-    for (_, addresses) in groups.iter().filter(|(_, addresses)| addresses.len() > 1) {
-        first.insert(addresses[0], format!("; the same for {}", listed(&addresses[1..], 3)));
-        others.extend(&addresses[1..]);
-    }
-    found.retain(|finding| !address(finding).is_some_and(|address| others.contains(address)));
-    for finding in found {
-        if let Some(text) = address(finding).and_then(|address| first.get(address)) {
-            finding.summary.push_str(text);
-        }
-    }
 }

@@ -7,6 +7,7 @@ mod compare;
 mod decide;
 mod edges;
 mod exclusive;
+mod failures;
 pub mod file;
 mod graph;
 mod hooks;

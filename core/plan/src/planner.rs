@@ -12,7 +12,9 @@ use crate::{
     compare::Resolution,
     decide::{self, Decision},
     edges::{Edges, id},
-    exclusive, graph, hooks, outside,
+    exclusive,
+    failures::Failures,
+    graph, hooks, outside,
     plan::PLAN_VERSION,
     reorder::reordered,
     safety,
@@ -46,7 +48,6 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Diagnostic>> {
     }
     safety::check(&table, &mut decisions, &delete_after, &input.options, &mut found);
     if found.iter().any(|diagnostic| diagnostic.severity == Severity::Error) {
-        decide::fold_failures(&table, &mut found);
         return Err(found);
     }
     if input.options.purpose == Purpose::Destroy {
@@ -106,6 +107,7 @@ fn decide_apply<'a>(
     found: &mut Vec<Diagnostic>,
 ) -> Vec<Decision> {
     let mut decisions: Vec<Decision> = table.nodes.iter().map(|_| Decision::Ignore).collect();
+    let mut failures = Failures::default();
     // By name, with the resource that is made anew.
     let mut secrets: HashMap<&str, &Address> = HashMap::new();
     for number in sorted {
@@ -131,7 +133,7 @@ fn decide_apply<'a>(
                 }
                 decisions[*number as usize] = decision;
             }
-            Err(diagnostic) => found.push(renamed(input, node).unwrap_or(diagnostic)),
+            Err(diagnostic) => failures.report(node, renamed(input, node).unwrap_or(diagnostic), found),
         }
         missing_outputs(input, table, &decisions, node, found);
     }
@@ -144,9 +146,10 @@ fn decide_apply<'a>(
             |object: &Found| objects.get(&(node.driver(), node.kind(), object.id.as_str())).copied().cloned();
         match decide::unwanted(node, None, &gone_with, &wanted_as) {
             Ok(decision) => decisions[number] = decision,
-            Err(diagnostic) => found.push(diagnostic),
+            Err(diagnostic) => failures.report(node, diagnostic, found),
         }
     }
+    failures.fold(found);
     decisions
 }
 
@@ -181,19 +184,19 @@ fn renamed(input: &Input<'_>, node: &Node<'_>) -> Option<Diagnostic> {
 
 fn decide_destroy(input: &Input<'_>, table: &Table<'_>, found: &mut Vec<Diagnostic>) -> Vec<Decision> {
     let gone_with = |until: &[Address]| gone(input, table, until);
-    let mut decide = |node: &Node<'_>| match decide::unwanted(
-        node,
-        Some(&input.options.instance),
-        &gone_with,
-        &|_| None,
-    ) {
-        Ok(decision) => decision,
-        Err(diagnostic) => {
-            found.push(diagnostic);
-            Decision::Ignore
+    let mut failures = Failures::default();
+    let mut decisions = Vec::with_capacity(table.nodes.len());
+    for node in &table.nodes {
+        match decide::unwanted(node, Some(&input.options.instance), &gone_with, &|_| None) {
+            Ok(decision) => decisions.push(decision),
+            Err(diagnostic) => {
+                failures.report(node, diagnostic, found);
+                decisions.push(Decision::Ignore);
+            }
         }
-    };
-    table.nodes.iter().map(&mut decide).collect()
+    }
+    failures.fold(found);
+    decisions
 }
 
 /// True when nothing is left through which the object could exist.
