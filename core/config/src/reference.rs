@@ -1,7 +1,7 @@
 //! The JSON Schema for editors and the Markdown reference, both from the
 //! types' comments. Nothing about a setting is written down twice.
 
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 use serde_json::{Value as Json, json};
 
@@ -101,13 +101,33 @@ fn variant_description(table: &'static Json, key: &str) -> Option<&'static Json>
         .get("description")
 }
 
-/// The type in words. Tables with fixed keys are put on the list of sections.
+/// The type of a setting.
+enum Described {
+    /// A table with fixed keys.
+    Table,
+    /// A table with one of several keys.
+    OneOfKeys,
+    /// Anything else, in words.
+    Other(String),
+}
+
+impl fmt::Display for Described {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Table => "table",
+            Self::OneOfKeys => "one of the keys below",
+            Self::Other(words) => words.as_str(),
+        })
+    }
+}
+
+/// The type of an entry. Tables with fixed keys are put on the list of sections.
 fn describe(
     entry: &'static Json,
     path: &str,
     parent: &str,
     waiting: &mut Vec<(String, &'static Json)>,
-) -> String {
+) -> Described {
     let resolved = shape::resolve(entry);
     if let Some(variants) = resolved.get("oneOf").and_then(Json::as_array) {
         let values: Vec<String> = variants
@@ -117,30 +137,30 @@ fn describe(
             .collect();
         if values.is_empty() {
             waiting.push((path.to_owned(), resolved));
-            return "one of the keys below".to_owned();
+            return Described::OneOfKeys;
         }
-        return values.join(" or ");
+        return Described::Other(values.join(" or "));
     }
     if let Some(choices) = resolved.get("anyOf").and_then(Json::as_array) {
         let descriptions: Vec<String> =
-            choices.iter().map(|choice| describe(choice, path, parent, waiting)).collect();
-        return descriptions.join(", or ");
+            choices.iter().map(|choice| describe(choice, path, parent, waiting).to_string()).collect();
+        return Described::Other(descriptions.join(", or "));
     }
-    match shape::type_of(resolved) {
+    let words = match shape::type_of(resolved) {
         Some("object") if resolved.get("properties").is_some() => {
             // An instance's own cluster settings are the section `cluster` again.
             if path.ends_with(".cluster") && !parent.is_empty() {
-                return "table as `[cluster]`".to_owned();
+                return Described::Other("table as `[cluster]`".to_owned());
             }
             waiting.push((path.to_owned(), resolved));
-            "table".to_owned()
+            return Described::Table;
         }
         Some("object") => match resolved.get("additionalProperties") {
             Some(inner @ Json::Object(_)) => {
                 let kind = describe(inner, &format!("{path}.NAME"), path, waiting);
-                match kind.as_str() {
-                    "table" | "one of the keys below" => "tables by name".to_owned(),
-                    _ => format!("{kind} by name"),
+                match &kind {
+                    Described::Table | Described::OneOfKeys => "tables by name".to_owned(),
+                    Described::Other(words) => format!("{words} by name"),
                 }
             }
             _ => "table of any values".to_owned(),
@@ -154,7 +174,8 @@ fn describe(
         Some("integer") => "whole number".to_owned(),
         Some(other) => other.to_owned(),
         None => "any value".to_owned(),
-    }
+    };
+    Described::Other(words)
 }
 
 fn one_line(text: &str) -> String {
