@@ -37,17 +37,7 @@ impl From<FlowError> for Failure {
             FlowError::Diagnostics(findings) => Self::Diagnostics(exit, findings),
             FlowError::Fault(fault) | FlowError::Suspended(fault) => Self::Fault(exit, Box::new(fault)),
             FlowError::Moved(things) => {
-                let finding = |thing: honey_flow::MovedThing| {
-                    Diagnostic::error(
-                        codes::CHANGED_SINCE_PLAN,
-                        format!(
-                            "infrastructure has changed since the plan: {}: {}",
-                            thing.address, thing.text
-                        ),
-                    )
-                    .with_help("make a new plan")
-                };
-                Self::Diagnostics(exit, things.into_iter().map(finding).collect())
+                Self::Diagnostics(exit, things.iter().map(honey_ui::view::plan::moved).collect())
             }
             FlowError::Stopped(applied) => Self::Diagnostics(exit, stopped(&applied.failed)),
             FlowError::Interrupted => {

@@ -1,7 +1,7 @@
 //! What can go wrong in an action, as the edge renders it.
 
-use honey_model::{Address, Check, Code, Diagnostic, Fault, FaultClass, Severity, codes};
-use honey_plan::Operation;
+use honey_model::{Check, Code, Diagnostic, Fault, FaultClass, Severity, codes};
+use honey_plan::{Moved, Operation};
 
 /// An action that did not do what it was asked for.
 #[derive(Debug, thiserror::Error)]
@@ -14,7 +14,7 @@ pub enum FlowError {
     Fault(#[from] Fault),
     /// The infrastructure is not the one that the plan was made from.
     #[error("infrastructure has changed since the plan: {}", moved(.0))]
-    Moved(Vec<MovedThing>),
+    Moved(Vec<Moved>),
     /// Some operations failed; the rest is done and recorded.
     #[error("{} of the plan's operations failed; `honey apply --resume` goes on", .0.failed.len())]
     Stopped(Box<crate::applied::Applied>),
@@ -30,15 +30,6 @@ pub enum FlowError {
     /// Everything was done, and something does not do what it is there for.
     #[error("everything was done, and {} checks do not hold", .0.len())]
     Unhealthy(Vec<Check>),
-}
-
-/// One thing that is not as it was when the plan was made.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct MovedThing {
-    /// What.
-    pub address: Address,
-    /// Then and now, in words.
-    pub text: String,
 }
 
 impl FlowError {
@@ -133,8 +124,8 @@ fn summary(findings: &[Diagnostic]) -> String {
     }
 }
 
-fn moved(things: &[MovedThing]) -> String {
-    things.iter().map(|thing| format!("{} {}", thing.address, thing.text)).collect::<Vec<_>>().join("; ")
+fn moved(things: &[Moved]) -> String {
+    things.iter().map(|thing| thing.address.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

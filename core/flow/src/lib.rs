@@ -20,6 +20,6 @@ pub mod stack;
 mod while_off;
 mod wrapped;
 
-pub use error::{FlowError, MovedThing};
+pub use error::FlowError;
 pub use image::{pull::pull_images, resolve::pinned};
 pub use session::Session;

@@ -35,4 +35,4 @@ pub use ready::Ready;
 pub use reason::Reason;
 pub use safety::kept_by_vendor;
 pub use selection::Selection;
-pub use stale::{Moved, moved};
+pub use stale::{Moved, Movement, moved};

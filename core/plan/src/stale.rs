@@ -1,7 +1,7 @@
 //! Whether the world is still the one that a plan was computed from.
 
 use honey_model::{
-    Active, Address, Diagnostic, Found, Observation, Observed, Ownership, State, codes, value,
+    Active, Address, Diagnostic, Fault, Found, Observation, Observed, Ownership, State, codes, value,
 };
 use serde_json::Value;
 
@@ -10,8 +10,13 @@ use crate::{
     compare::{Resolution, compare},
 };
 
+/// The fingerprint of what is not there.
+const ABSENT: &str = "absent";
+/// The fingerprint of what cannot be read yet.
+const DEFERRED: &str = "deferred";
+
 /// Something that is not as it was when the plan was made.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Moved {
     /// What moved.
     pub address: Address,
@@ -19,26 +24,42 @@ pub struct Moved {
     pub before: String,
     /// Its fingerprint now.
     pub after: String,
-    /// In words: which fields, or that it came or went.
-    pub what: String,
+    /// Which fields changed, or that it came or went.
+    pub what: Movement,
 }
 
-impl Moved {
-    /// As an error to show.
-    pub fn diagnostic(&self) -> Diagnostic {
-        Diagnostic::error(
-            codes::CHANGED_SINCE_PLAN,
-            format!("infrastructure has changed since the plan: {}: {}", self.address, self.what),
-        )
-        .with_help("make a new plan")
-    }
+/// How something differs from what a plan was made from. What people read of it is made where plans are shown.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Movement {
+    /// It was not read this time.
+    NotRead,
+    /// It is gone.
+    Gone,
+    /// What it was read through is not there any more.
+    Deferred,
+    /// Reading it failed.
+    Failed(Box<Fault>),
+    /// It was not there, and is now.
+    Appeared,
+    /// It could not be read yet, and can now.
+    Readable,
+    /// Another object is in its place.
+    Exchanged {
+        /// That object's id.
+        id: String,
+    },
+    /// Its attributes or outputs changed.
+    Changed {
+        /// The top-level fields that differ; none where the plan does not have them as they were.
+        fields: Vec<String>,
+    },
 }
 
 /// The fingerprint of one answer of the world.
 pub fn fingerprint(seen: &Observation) -> String {
     match seen {
-        Observation::Absent => "absent".to_owned(),
-        Observation::Deferred(_) => "deferred".to_owned(),
+        Observation::Absent => ABSENT.to_owned(),
+        Observation::Deferred(_) => DEFERRED.to_owned(),
         Observation::Failed(_) => "failed".to_owned(),
         Observation::Found(found) => String::from(found.fingerprint().as_str()),
     }
@@ -114,7 +135,7 @@ pub fn moved(plan: &Plan, observed: &Observed, state: &State) -> Vec<Moved> {
         if harmless(operation, now, observed, state) {
             continue;
         }
-        let what = describe(operation, before, now);
+        let what = movement(operation, before, now);
         moved.push(Moved { address: address.clone(), before: before.clone(), after, what });
     }
     moved
@@ -151,27 +172,23 @@ fn as_planned(operation: &Operation, found: &Found, observed: &Observed, state: 
     compare(&plain, desired, &found.attributes, recorded, &lookup).is_empty()
 }
 
-fn describe(operation: Option<&Operation>, before: &str, now: Option<&Observation>) -> String {
+fn movement(operation: Option<&Operation>, before: &str, now: Option<&Observation>) -> Movement {
     match now {
-        None => "it was not read".to_owned(),
-        Some(Observation::Absent) => "it is gone".to_owned(),
-        Some(Observation::Deferred(_)) => "it cannot be read any more".to_owned(),
-        Some(Observation::Failed(fault)) => format!("it could not be read: {fault}"),
-        Some(Observation::Found(_)) if before == "absent" => "it exists now".to_owned(),
-        Some(Observation::Found(_)) if before == "deferred" => "it can be read now".to_owned(),
+        None => Movement::NotRead,
+        Some(Observation::Absent) => Movement::Gone,
+        Some(Observation::Deferred(_)) => Movement::Deferred,
+        Some(Observation::Failed(fault)) => Movement::Failed(fault.clone()),
+        Some(Observation::Found(_)) if before == ABSENT => Movement::Appeared,
+        Some(Observation::Found(_)) if before == DEFERRED => Movement::Readable,
         Some(Observation::Found(found)) => {
             if let Some(operation) = operation
                 && operation.id.as_ref().is_some_and(|id| *id != found.id)
             {
-                return format!("it is another object now ({})", found.id);
+                return Movement::Exchanged { id: found.id.clone() };
             }
             let prior = operation.and_then(|operation| operation.prior.as_ref());
             let fields = prior.map(|prior| differing(prior, &found.attributes)).unwrap_or_default();
-            if fields.is_empty() {
-                "its attributes or outputs changed".to_owned()
-            } else {
-                format!("{} changed", fields.join(", "))
-            }
+            Movement::Changed { fields }
         }
     }
 }

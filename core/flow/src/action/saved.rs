@@ -5,7 +5,7 @@ use honey_plan::{Plan, Purpose};
 use honey_ports::host::K3sRole;
 
 use super::{destroy, plan::plan_as};
-use crate::{FlowError, MovedThing, Session, phase::plan_options::PlanOptions};
+use crate::{FlowError, Session, phase::plan_options::PlanOptions};
 
 /// Checks that a saved plan still fits: same build, configuration and state, and infrastructure as it was observed.
 /// Gives the new observation back. Changes nothing.
@@ -54,6 +54,5 @@ fn still_fits(plan: &Plan, observed: Observed, state: &State) -> Result<Observed
     if moved.is_empty() {
         return Ok(observed);
     }
-    let thing = |moved: honey_plan::Moved| MovedThing { address: moved.address, text: moved.what };
-    Err(FlowError::Moved(moved.into_iter().map(thing).collect()))
+    Err(FlowError::Moved(moved))
 }

@@ -8,6 +8,7 @@ mod json;
 mod leaf;
 mod lines;
 mod merge_key;
+mod moved;
 mod path;
 mod reason;
 mod rows;
@@ -26,6 +27,7 @@ use super::role::InstanceRole;
 pub use difference::Difference;
 pub use human::{human, summary};
 pub use json::{Document, document};
+pub use moved::moved;
 pub use reason::reason;
 pub use why::why;
 
