@@ -15,6 +15,7 @@ use honey_ui::{
         plan::{Detail, Estimate, document, human},
         plugins,
         role::InstanceRole,
+        run_result::RunResult,
         status::{Instance, Machine, Name, Status, Workload},
     },
 };
@@ -280,7 +281,7 @@ fn a_run_is_recorded_and_summed_up() {
     assert_eq!((record.finished, record.failed.len(), record.skipped.len()), (1, 1, 1));
     let summary = Summary {
         instance: "hetzner".into(),
-        result: "stopped".into(),
+        result: RunResult::Stopped,
         role: InstanceRole::Active,
         done_before: BTreeMap::from([("create".to_owned(), 3), ("adopt".to_owned(), 1)]),
         exists: vec![Exists {
@@ -356,7 +357,7 @@ fn a_cutover_shows_its_steps() {
     let cutover = Cutover {
         from: Some("hetzner".into()),
         to: "ovh".into(),
-        result: "stopped".into(),
+        result: RunResult::Stopped,
         epoch: 3,
         steps: vec![
             step("preflight", StepState::Done, 0.4, false),
@@ -382,7 +383,7 @@ fn a_cutover_that_went_back_says_so() {
     let cutover = Cutover {
         from: Some("hetzner".into()),
         to: "ovh".into(),
-        result: "restored".into(),
+        result: RunResult::Restored,
         active: Some("hetzner".into()),
         because: Some("swap failed (cloudflare-dns::10000)".into()),
         ..Cutover::default()

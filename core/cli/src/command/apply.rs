@@ -18,6 +18,7 @@ use honey_plan::Plan;
 use honey_ui::view::{
     apply::{Exists, Show, Summary},
     role::InstanceRole,
+    run_result::RunResult,
 };
 
 use crate::{
@@ -175,7 +176,7 @@ pub(crate) async fn finish(context: &Context, wired: &Wired, instance: &str) -> 
 /// The summary where nothing was to be done.
 pub(crate) async fn unchanged(wired: &Wired, instance: &str) -> Result<Summary, Failure> {
     let state = wired.session.state().await?;
-    let mut summary = summary(&state, instance, "done").with_record(wired.view.finish());
+    let mut summary = summary(&state, instance, RunResult::Done).with_record(wired.view.finish());
     summary.vendor_calls = wired.vendor_calls();
     Ok(summary)
 }
@@ -199,21 +200,21 @@ pub(crate) async fn ended(
 ) -> Result<(Summary, Option<Failure>), Failure> {
     let record = wired.view.finish();
     let state = wired.session.state().await?;
-    let (word, instance, next) = match &result {
-        Ok(applied) => ("done", applied.instance.clone(), None),
+    let (how, instance, next) = match &result {
+        Ok(applied) => (RunResult::Done, applied.instance.clone(), None),
         Err(FlowError::Stopped(applied)) => {
             // What was corrected in the configuration comes with a new plan only.
             let is_wrong = |(_, fault): &(honey_model::Address, Fault)| fault.class == FaultClass::Invalid;
             let needs_new = applied.outdated || applied.failed.iter().any(is_wrong);
             let next = if needs_new { "honey apply --abandon" } else { "honey apply --resume" };
-            ("stopped", applied.instance.clone(), Some(next))
+            (RunResult::Stopped, applied.instance.clone(), Some(next))
         }
-        Err(FlowError::Interrupted) => ("stopped", chosen(wired), Some("honey apply --resume")),
-        Err(FlowError::Unverified(_)) => ("unverified", chosen(wired), Some("honey plan")),
-        Err(FlowError::Unhealthy(_)) => ("unhealthy", chosen(wired), Some("honey verify")),
+        Err(FlowError::Interrupted) => (RunResult::Stopped, chosen(wired), Some("honey apply --resume")),
+        Err(FlowError::Unverified(_)) => (RunResult::Unverified, chosen(wired), Some("honey plan")),
+        Err(FlowError::Unhealthy(_)) => (RunResult::Unhealthy, chosen(wired), Some("honey verify")),
         Err(_) => return Err(result.err().map_or(Failure::Reported(Exit::Failed), Failure::from)),
     };
-    let mut summary = summary(&state, &instance, word).with_record(record);
+    let mut summary = summary(&state, &instance, how).with_record(record);
     summary.done_before = match &result {
         Ok(applied) => applied.earlier.clone(),
         Err(FlowError::Stopped(applied)) => applied.earlier.clone(),
@@ -239,7 +240,7 @@ fn chosen(wired: &Wired) -> String {
 }
 
 /// What exists and is worth a line: what a vendor holds, and the cluster's servers.
-fn summary(state: &State, instance: &str, result: &str) -> Summary {
+fn summary(state: &State, instance: &str, result: RunResult) -> Summary {
     let worth = |record: &honey_model::Record| {
         record.driver != DRIVER || is_k3s(&record.kind) || record.kind == KUBECONFIG
     };
@@ -255,7 +256,7 @@ fn summary(state: &State, instance: &str, result: &str) -> Summary {
     Summary {
         instance: instance.to_owned(),
         role: InstanceRole::of(instance, &state.active, &state.active),
-        result: result.to_owned(),
+        result,
         exists: exists
             .map(|(address, record)| Exists {
                 address: address.clone(),

@@ -16,6 +16,7 @@ use honey_ui::view::{
     apply::Show,
     checks::brief,
     cutover::{Cutover, NameChange, StepState, StepView},
+    run_result::RunResult,
 };
 
 use crate::{
@@ -165,7 +166,7 @@ fn planned(plan: &CutoverPlan) -> Cutover {
     Cutover {
         from: Some(plan.from.clone()),
         to: plan.to.clone(),
-        result: "planned".to_owned(),
+        result: RunResult::Planned,
         epoch: plan.epoch,
         steps: plan.steps().iter().map(step).collect(),
         names: names.collect(),
@@ -206,7 +207,7 @@ async fn finding(
     shown.to.clone_from(&outcome.to);
     shown.active = Some(outcome.active.clone());
     let restored = outcome.restored_because.is_some() || asked_back || outcome.active == outcome.from;
-    if restored { "restored" } else { "done" }.clone_into(&mut shown.result);
+    shown.result = if restored { RunResult::Restored } else { RunResult::Done };
     if restored {
         shown.because = Some(match (outcome.failed, &outcome.restored_because) {
             (Some(step), Some(fault)) => format!("{} failed ({})", name_of(step), fault.code),

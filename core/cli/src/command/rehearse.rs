@@ -10,6 +10,7 @@ use honey_ui::view::{
     apply::Show,
     cutover::{StepState, StepView},
     rehearsal::Rehearsal,
+    run_result::RunResult,
 };
 
 use crate::{
@@ -56,7 +57,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
 }
 
 fn shown(ended: rehearsal::Rehearsal) -> Rehearsal {
-    let result = if ended.holds() { "done" } else { "failed" };
+    let result = if ended.holds() { RunResult::Done } else { RunResult::Failed };
     let step = |tried: rehearsal::Tried| StepView {
         name: tried.step.name().to_owned(),
         text: tried.detail,
@@ -67,7 +68,7 @@ fn shown(ended: rehearsal::Rehearsal) -> Rehearsal {
     Rehearsal {
         from: ended.from,
         to: ended.to,
-        result: result.to_owned(),
+        result,
         steps: ended.steps.into_iter().map(step).collect(),
         recovery_seconds: ended.recovery_seconds,
         previous: ended.previous,

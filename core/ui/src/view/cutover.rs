@@ -5,7 +5,10 @@ use std::{fmt::Write as _, time::Duration};
 use honey_model::{Diagnostic, text::visible};
 use serde::Serialize;
 
-use crate::{Role, Theme, table, view::took};
+use crate::{
+    Role, Theme, table,
+    view::{run_result::RunResult, took},
+};
 
 /// How far a step is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -64,7 +67,7 @@ pub struct Cutover {
     /// Becomes active.
     pub to: String,
     /// `planned`, `done`, `restored`, `stopped` or `failed`.
-    pub result: String,
+    pub result: RunResult,
     /// The active instance afterwards; none before it ran.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub active: Option<String>,
@@ -90,9 +93,9 @@ impl Cutover {
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
         let from = self.from.as_deref().map_or_else(|| "nobody".to_owned(), |from| visible(from, 60));
-        let result = match (self.result.as_str(), &self.active) {
-            ("restored", Some(active)) => format!("went back, {} is active", visible(active, 60)),
-            _ => self.result.clone(),
+        let result = match (self.result, &self.active) {
+            (RunResult::Restored, Some(active)) => format!("went back, {} is active", visible(active, 60)),
+            _ => self.result.word().to_owned(),
         };
         let heading = format!("cutover {from} → {}: {result}", visible(&self.to, 60));
         let _ = writeln!(text, "{}", theme.paint(Role::Strong, &heading));

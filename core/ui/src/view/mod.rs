@@ -18,6 +18,7 @@ pub mod plugins;
 pub mod readiness;
 pub mod rehearsal;
 pub mod role;
+pub mod run_result;
 pub mod secrets;
 pub mod state;
 pub mod status;

@@ -10,6 +10,7 @@ use crate::{
     Role, Theme,
     view::{
         cutover::{StepState, StepView},
+        run_result::RunResult,
         took,
     },
 };
@@ -22,7 +23,7 @@ pub struct Rehearsal {
     /// The standby.
     pub to: String,
     /// `done` or `failed`.
-    pub result: String,
+    pub result: RunResult,
     /// Steps in order.
     pub steps: Vec<StepView>,
     /// Seconds from the start until all declared health checks were green; none where one was not.
@@ -41,8 +42,12 @@ fn time(seconds: f64) -> String {
 impl Rehearsal {
     /// Renders how the rehearsal ended, each step with its time beside that of the last one, and a summary.
     pub fn human(&self, theme: &Theme) -> String {
-        let heading =
-            format!("rehearsal {} → {}: {}", visible(&self.from, 60), visible(&self.to, 60), self.result);
+        let heading = format!(
+            "rehearsal {} → {}: {}",
+            visible(&self.from, 60),
+            visible(&self.to, 60),
+            self.result.word()
+        );
         let mut text = format!("{}\n", theme.paint(Role::Strong, &heading));
         for step in &self.steps {
             let (symbol, role) = match step.state {
@@ -89,7 +94,10 @@ mod tests {
     use super::Rehearsal;
     use crate::{
         Theme,
-        view::cutover::{StepState, StepView},
+        view::{
+            cutover::{StepState, StepView},
+            run_result::RunResult,
+        },
     };
 
     #[test]
@@ -110,7 +118,7 @@ mod tests {
         let first = Rehearsal {
             from: "a".into(),
             to: "b".into(),
-            result: "done".into(),
+            result: RunResult::Done,
             steps: vec![step(StepState::Done)],
             recovery_seconds: Some(3.0),
             ..Rehearsal::default()

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{Failed, PhaseTime, RunRecord};
 use crate::{
     Role, Theme, diagnostics, table,
-    view::{checks::brief, counted, role::InstanceRole, took},
+    view::{checks::brief, counted, role::InstanceRole, run_result::RunResult, took},
 };
 
 /// One thing that exists now.
@@ -32,8 +32,8 @@ pub struct Summary {
     pub instance: String,
     /// Its role now.
     pub role: InstanceRole,
-    /// `done`, `stopped`, `failed` or `unverified`.
-    pub result: String,
+    /// `done`, `stopped`, `unverified` or `unhealthy`.
+    pub result: RunResult,
     /// Operations that were done by this command, by action.
     pub operations: BTreeMap<String, usize>,
     /// Operations of the same run that were done before it was stopped, by action.
@@ -74,13 +74,13 @@ impl Summary {
     /// Renders how the run ended, how many operations it did, what exists now and what took the time.
     pub fn human(&self, theme: &Theme) -> String {
         let mut text = String::new();
-        let role = if self.result == "done" { Role::Good } else { Role::Bad };
+        let role = if self.result == RunResult::Done { Role::Good } else { Role::Bad };
         let before = match self.done_before.values().sum::<usize>() {
             0 => String::new(),
             _ => format!(" ({} before it was stopped)", done(&self.done_before)),
         };
         let instance = self.role.beside(&self.instance);
-        let result = theme.paint(role, &self.result);
+        let result = theme.paint(role, self.result.word());
         let _ = writeln!(text, "{instance}: {result}; {}{before}", done(&self.operations));
         if !self.exists.is_empty() {
             let _ = writeln!(text, "\n{}", theme.paint(Role::Strong, "what exists"));
