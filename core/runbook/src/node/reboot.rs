@@ -37,13 +37,23 @@ pub struct Options {
     pub hard: bool,
 }
 
+/// How a machine was restarted. The journal keeps it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestartedBy {
+    /// It was told so over ssh.
+    Ssh,
+    /// By its vendor's power control.
+    Vendor,
+}
+
 /// How it ended.
 #[derive(Clone, Debug, Serialize)]
 pub struct Rebooted {
     /// `node-2`.
     pub node: String,
-    /// `ssh` or `vendor`.
-    pub by: String,
+    /// How it was restarted.
+    pub by: RestartedBy,
     /// Singletons that were moved.
     pub singletons: Vec<String>,
 }
@@ -110,7 +120,7 @@ async fn locked(
     }
 }
 
-async fn perform(work: &mut NodeRun<'_>, options: Options) -> Result<String, Fault> {
+async fn perform(work: &mut NodeRun<'_>, options: Options) -> Result<RestartedBy, Fault> {
     let drains = work.node.ready() && work.nodes.others_take_pods(&work.node);
     if drains && work.procedure.note(&NodeStep::Restart).is_none() {
         work.drain(options.drain).await?;
@@ -147,7 +157,7 @@ async fn restart(
     procedure: &mut Procedure<'_>,
     server: &Server,
     options: Options,
-) -> Result<String, Fault> {
+) -> Result<RestartedBy, Fault> {
     let before = procedure
         .step(NodeStep::ReadBoot, async {
             Ok(json!(server.ask(session, context).await.ok().map(|facts| facts.boot)))
@@ -157,17 +167,19 @@ async fn restart(
         let now = server.ask(session, context).await;
         match (&now, before.as_str()) {
             // A process before this one had asked for it already.
-            (Ok(facts), Some(boot)) if !boot.is_empty() && facts.boot != boot => return Ok(json!("ssh")),
+            (Ok(facts), Some(boot)) if !boot.is_empty() && facts.boot != boot => {
+                return Ok(json!(RestartedBy::Ssh));
+            }
             (Ok(_), _) if !options.hard => {
                 session.own.connections.run(context, &server.target, &[Step::Reboot]).await?;
-                return Ok(json!("ssh"));
+                return Ok(json!(RestartedBy::Ssh));
             }
             _ => {}
         }
-        by_vendor(session, context, server).await.map(|()| json!("vendor"))
+        by_vendor(session, context, server).await.map(|()| json!(RestartedBy::Vendor))
     };
     let by = procedure.step(NodeStep::Restart, work).await?;
-    Ok(by.as_str().unwrap_or_default().to_owned())
+    Ok(if by == json!(RestartedBy::Vendor) { RestartedBy::Vendor } else { RestartedBy::Ssh })
 }
 
 /// How the machine's run was called before, where it said so.

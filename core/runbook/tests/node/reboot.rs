@@ -7,7 +7,7 @@ use honey_model::Address;
 use honey_ports::capability::{Capabilities as _, PowerState};
 use honey_runbook::node::{
     drain,
-    reboot::{Options, reboot},
+    reboot::{Options, RestartedBy, reboot},
 };
 use serde_json::json;
 
@@ -35,7 +35,7 @@ async fn a_restarted_server_is_drained_first_and_opened_again() {
     north.pods_end_after(2);
     let node = node_of(&north, "worker");
     let done = reboot(&process(&shop), "north", &node, options()).await.unwrap();
-    assert_eq!((done.by.as_str(), done.singletons.len()), ("ssh", 1));
+    assert_eq!((done.by, done.singletons.len()), (RestartedBy::Ssh, 1));
     assert!(!is_closed(&north, &node));
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
 }
@@ -53,7 +53,7 @@ async fn pods_of_the_only_node_start_again_with_it_whatever_a_budget_says() {
     let drain = drain::Options { allow_quorum_loss: true, ..plain() };
     let options = Options { drain, ..options() };
     let done = reboot(&process(&shop), "north", "node-1", options).await.unwrap();
-    assert_eq!((done.by.as_str(), done.singletons.len()), ("ssh", 1));
+    assert_eq!((done.by, done.singletons.len()), (RestartedBy::Ssh, 1));
     assert!(!is_closed(&north, "node-1"));
     assert_eq!((north.pods(&Shop::api()), north.pods(&Shop::worker())), (2, 1));
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
@@ -79,7 +79,7 @@ async fn a_machine_that_is_off_is_switched_on() {
     let context = session.reading(&Address::of(&["north", "machine", "node-3"]));
     shop.machines.set_power(&context, "north-node-3", false).await.unwrap();
     let done = reboot(&session, "north", "node-3", options()).await.unwrap();
-    assert_eq!(done.by, "vendor");
+    assert_eq!(done.by, RestartedBy::Vendor);
     assert_eq!(shop.machines.machine("north-node-3"), Some(PowerState::On));
     assert!(shop.world.script.objects("plugin metal", "reboot").is_empty());
 }

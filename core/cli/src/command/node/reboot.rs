@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use honey_runbook::node::reboot::{Options, reboot};
+use honey_runbook::node::reboot::{Options, RestartedBy, reboot};
 use honey_ui::view::apply::Show;
 
 use super::{Leaving, options, time};
@@ -51,7 +51,11 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             Options { drain: options(leaving), back_within: arguments.back_within, hard: arguments.hard };
         let done = reboot(&wired.session, &instance, &arguments.node, options).await?;
         wired.view.clear();
-        context.output.show(|_| format!("{} is back (restarted by {})", done.node, done.by), &done)?;
+        let by = match done.by {
+            RestartedBy::Ssh => "ssh",
+            RestartedBy::Vendor => "vendor",
+        };
+        context.output.show(|_| format!("{} is back (restarted by {by})", done.node), &done)?;
         Ok(Exit::Done)
     })
 }
