@@ -22,6 +22,7 @@ pub mod package;
 pub mod resource;
 pub mod revision;
 pub mod schema;
+pub mod scrub;
 pub mod secret;
 pub mod state;
 pub mod text;

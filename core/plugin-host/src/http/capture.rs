@@ -1,11 +1,10 @@
 //! Takes secrets out of a reply and stores them before the guest sees it.
 
-use honey_model::Secret;
+use honey_model::{Secret, scrub::Scrubber};
 use serde_json::Value;
 
 use crate::{
     bindings::honey::plugin::http::{Capture, Error},
-    http::scrub::Scrubber,
     shared::Core,
 };
 

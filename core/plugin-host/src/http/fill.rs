@@ -2,7 +2,7 @@
 //! the egress check.
 
 use base64::Engine as _;
-use honey_model::Secret;
+use honey_model::{Secret, scrub};
 use url::Url;
 use zeroize::Zeroizing;
 
@@ -11,7 +11,7 @@ use crate::{
         http::{Error, Part},
         secrets::Piece,
     },
-    http::{egress::Origin, scrub},
+    http::egress::Origin,
     shared::Core,
 };
 

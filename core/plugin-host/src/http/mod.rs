@@ -8,14 +8,13 @@ pub(crate) mod fill;
 pub(crate) mod rate;
 mod resolver;
 pub(crate) mod retry;
-pub(crate) mod scrub;
 
 use std::{
     sync::PoisonError,
     time::{Duration, SystemTime},
 };
 
-use honey_model::text::listed;
+use honey_model::{scrub, text::listed};
 use honey_plugin_pack::Rate;
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use url::Url;

@@ -1,8 +1,9 @@
-//! Takes secrets out of what goes to a guest.
+//! Takes secrets out of text from outside: a reply that goes to a plugin, and what is quoted of a cluster.
 
 use base64::Engine as _;
-use honey_model::text::percent;
 use memchr::memmem;
+
+use crate::text::percent;
 
 /// What stands in the place of a secret.
 const MASK: &[u8] = b"****";
@@ -12,11 +13,11 @@ const SHORTEST: usize = 4;
 
 /// Every spelling of a set of secrets. Wiped when dropped.
 #[derive(Default)]
-pub(crate) struct Scrubber(Vec<zeroize::Zeroizing<Vec<u8>>>);
+pub struct Scrubber(Vec<zeroize::Zeroizing<Vec<u8>>>);
 
 impl Scrubber {
     /// Adds a value with the spellings that an echoing server may use.
-    pub(crate) fn add(&mut self, value: &[u8]) {
+    pub fn add(&mut self, value: &[u8]) {
         let engines =
             [base64::engine::general_purpose::STANDARD, base64::engine::general_purpose::URL_SAFE_NO_PAD];
         let percent = percent(value).to_string();
@@ -28,6 +29,9 @@ impl Scrubber {
         if let Ok(text) = std::str::from_utf8(value) {
             let json = json_inside(text);
             spellings.push(json.replace('/', "\\/").into_bytes());
+            // As Go writes JSON.
+            let go = json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e");
+            spellings.push(go.into_bytes());
             spellings.push(json.into_bytes());
         }
         for spelling in spellings {
@@ -40,7 +44,7 @@ impl Scrubber {
 
     /// The bytes with every spelling replaced. One search for each: an automaton for all of them would keep
     /// copies of the secrets that nobody wipes.
-    pub(crate) fn bytes(&self, mut bytes: Vec<u8>) -> Vec<u8> {
+    pub fn bytes(&self, mut bytes: Vec<u8>) -> Vec<u8> {
         for spelling in &self.0 {
             // Most of what is looked through is a header, and to prepare a search takes longer than the search.
             if spelling.len() > bytes.len() {
@@ -62,13 +66,13 @@ impl Scrubber {
     }
 
     /// The text with every spelling replaced.
-    pub(crate) fn text(&self, text: &str) -> String {
+    pub fn text(&self, text: &str) -> String {
         String::from_utf8_lossy(&self.bytes(text.as_bytes().to_vec())).into_owned()
     }
 }
 
 /// The inside of a JSON string literal.
-pub(crate) fn json_inside(text: &str) -> String {
+pub fn json_inside(text: &str) -> String {
     let quoted = serde_json::Value::String(text.to_owned()).to_string();
     quoted[1..quoted.len() - 1].to_owned()
 }
@@ -95,6 +99,13 @@ mod tests {
             assert!(clean.contains("****"), "{spelling} -> {clean}");
         }
         assert_eq!(scrubber.text("nothing here"), "nothing here");
+    }
+
+    #[test]
+    fn so_is_the_json_of_go() {
+        let mut scrubber = Scrubber::default();
+        scrubber.add(b"can&ary");
+        assert_eq!(scrubber.text("it is can\\u0026ary"), "it is ****");
     }
 
     #[test]
