@@ -17,7 +17,10 @@ pub(crate) fn install(context: &Context) {
         // Warnings of other libraries are not for operators; honey tells its own as findings.
         return;
     }
-    let own = format!("{level},hyper=info,rustls=info,wasmtime=info,cranelift=info,reqwest=info,h2=info");
+    // The Kubernetes client would write out each refusal, which may quote a Secret.
+    let own = format!(
+        "{level},kube_client=info,hyper=info,rustls=info,wasmtime=info,cranelift=info,reqwest=info,h2=info"
+    );
     let filter =
         asked.and_then(|filter| EnvFilter::try_new(filter).ok()).unwrap_or_else(|| EnvFilter::new(own));
     let _ = tracing_subscriber::fmt()

@@ -44,9 +44,13 @@ pub async fn ended(
     loop {
         let left = at_work(context, cluster).await?;
         let Some(other) = left.iter().find(|job| Some(*job) != own) else { return Ok(()) };
-        match without_image(&cluster.pods_of(context, other).await?) {
+        let pods = cluster.pods_of(context, other).await?;
+        match without_image(&pods) {
             None => had_image = Instant::now(),
-            Some(why) if had_image.elapsed() > PATIENCE => return Err(cannot_start(other, &why)),
+            Some(_) if had_image.elapsed() > PATIENCE => {
+                let why = without_image(&cluster.masked(context, pods).await?).unwrap_or_default();
+                return Err(cannot_start(other, &why));
+            }
             Some(_) => {}
         }
         if started.elapsed() > LIMIT {

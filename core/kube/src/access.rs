@@ -14,7 +14,7 @@ use http::{Method, Request};
 use kube::Client;
 use serde_json::Value;
 
-use crate::fault;
+use crate::{fault, secret_values};
 
 /// The longest that one request may take.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
@@ -97,7 +97,7 @@ impl Access {
         tokio::select! {
             answer = tokio::time::timeout(limit, self.with_retries(call)) => match answer {
                 Ok(answer) => answer.map_err(|(server, error)| {
-                    let fault = fault::from_kube(&call.what, &error).from_origin(format!("kubernetes {server}"));
+                    let fault = refused(call, &error).from_origin(format!("kubernetes {server}"));
                     Refusal { fault, error: Some(error) }
                 }),
                 Err(_) => Err(Refusal { fault: fault::timed_out(&call.what, limit), error: None }),
@@ -190,6 +190,18 @@ impl Access {
         }
         Err(last.expect("a cluster has at least one server"))
     }
+}
+
+/// What kube reported of a call. The API and its webhooks may quote what they refuse: not the values of a Secret.
+fn refused(call: &Call<'_>, error: &kube::Error) -> Fault {
+    let mut found = fault::from_kube(&call.what, error);
+    if let (kube::Error::Api(status), Some(vendor)) = (error, &mut found.vendor)
+        && call.path.contains("/secrets")
+        && let Ok(sent) = serde_json::from_slice::<Value>(&call.body)
+    {
+        vendor.message = fault::shown(&secret_values::scrubber(&[sent]).text(&status.message));
+    }
+    found
 }
 
 /// A failed request.

@@ -11,7 +11,8 @@ use honey_ports::{
 use serde_json::Value;
 
 use crate::{
-    access::Call, apply, cluster::KubeCluster, deletion, eviction, explain, fault, nodes, wait, workload,
+    access::Call, apply, cluster::KubeCluster, deletion, eviction, explain, fault, masking, nodes, wait,
+    workload,
 };
 
 #[async_trait]
@@ -131,6 +132,10 @@ impl Cluster for KubeCluster {
 
     async fn pods_of(&self, context: &CallContext, name: &ObjectName) -> Result<Vec<Value>, Fault> {
         workload::pods_of(&self.access, &self.discovery, context, name).await
+    }
+
+    async fn masked(&self, context: &CallContext, objects: Vec<Value>) -> Result<Vec<Value>, Fault> {
+        masking::masked(&self.access, context, objects).await
     }
 
     async fn nodes(&self, context: &CallContext) -> Result<Vec<NodeStatus>, Fault> {

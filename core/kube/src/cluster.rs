@@ -12,6 +12,7 @@ use crate::{
     access::{Access, Call},
     apply::show,
     discovery::{Discovery, segment},
+    masking::Masking,
     ready::{self, Surroundings},
 };
 
@@ -27,12 +28,23 @@ pub struct KubeCluster {
     pub(crate) asking: Semaphore,
     /// Likewise those that watch theirs, each by a connection of its own.
     pub(crate) watching: Semaphore,
+    masking: Masking,
 }
 
 impl KubeCluster {
     pub(crate) fn new(access: Access) -> Self {
         let [asking, watching] = [ASKING, WATCHING].map(Semaphore::new);
-        Self { access, discovery: Discovery::default(), asking, watching }
+        Self { access, discovery: Discovery::default(), asking, watching, masking: Masking::default() }
+    }
+
+    /// What `say` makes of an object, without the secrets that its messages have.
+    pub(crate) async fn quote(
+        &self,
+        context: &CallContext,
+        object: &Value,
+        say: impl Fn(&Value) -> String + Send + Sync,
+    ) -> String {
+        self.masking.quote(&self.access, context, object, say).await
     }
 
     pub(crate) async fn read(
@@ -69,7 +81,15 @@ impl KubeCluster {
         };
         let surroundings =
             Surroundings { binds_on_first_use: self.binds_on_first_use(context, object).await? };
-        Ok(ready::readiness(object, surroundings))
+        let mut found = ready::readiness(object, surroundings);
+        if let Readiness::Progressing { message } | Readiness::Failed { message } = &mut found {
+            let say = |object: &Value| match ready::readiness(object, surroundings) {
+                Readiness::Progressing { message } | Readiness::Failed { message } => message,
+                Readiness::Ready => String::new(),
+            };
+            *message = self.quote(context, object, say).await;
+        }
+        Ok(found)
     }
 
     /// Whether a claim that is not bound waits for its first pod, by its class.

@@ -9,14 +9,18 @@ use honey_ports::{
 };
 use serde_json::Value;
 
-use crate::{access::Call, cluster::KubeCluster, discovery::segment, ready, rollout, workload};
+use crate::{access::Call, cluster::KubeCluster, discovery::segment, masking, ready, rollout, workload};
 
 /// Lines of a log that are shown.
 const LOG_LINES: usize = 12;
 /// Characters of each.
 const LINE_LENGTH: usize = 200;
+/// Bytes of a log that are read.
+const LOG_BYTES: usize = 16_384;
 /// Nodes that are named.
 const NAMED: usize = 3;
+/// Of these a kubelet speaks in words of its own, with names and no values. Rollouts that end well pass through them.
+const OWN_WORDS: [&str; 2] = ["CrashLoopBackOff", "CreateContainerConfigError"];
 
 /// Something that keeps a workload's pods from running.
 pub(crate) struct Trouble {
@@ -60,21 +64,24 @@ pub(crate) async fn trouble(
         let (why, reason, hopeless, restarts, is_placed) = match (ready::stuck(pod), ready::unplaced(pod)) {
             // A Job counts the attempts of its pods by itself, and says when it gives up.
             (Some(stuck), _) if name.kind == "Job" && stuck.reason == "CrashLoopBackOff" => continue,
-            (Some(stuck), _) => {
-                let why = format!("{}: {}", stuck.reason, stuck.message);
-                (why, stuck.reason, stuck.hopeless, stuck.restarts, true)
-            }
+            (Some(stuck), _) => (why_stuck(pod), stuck.reason, stuck.hopeless, stuck.restarts, true),
             (None, Some(why)) => (why, String::new(), false, 0, false),
             (None, None) => continue,
         };
         if rollout::is_outdated(cluster, context, name, pod).await {
             continue;
         }
+        let may_quote = is_placed && !OWN_WORDS.contains(&reason.as_str());
+        let why = if may_quote { cluster.quote(context, pod, why_stuck).await } else { why };
         let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
         let (text, age) = (format!("pod {pod_name}: {why}"), ready::age(pod, now));
         return Some(Trouble { text, reason, age, hopeless, restarts, is_placed });
     }
     None
+}
+
+fn why_stuck(pod: &Value) -> String {
+    ready::stuck(pod).map(|stuck| format!("{}: {}", stuck.reason, stuck.message)).unwrap_or_default()
 }
 
 /// How far a workload is, for somebody who does not wait for it. One that was complete once goes on saying that it gets
@@ -91,8 +98,9 @@ pub(crate) async fn judged(
     }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     for pod in pods(cluster, context, name).await {
-        let Some(why) = ready::stalled(&pod, now) else { continue };
-        if !rollout::is_outdated(cluster, context, name, &pod).await {
+        if ready::stalled(&pod, now).is_some() && !rollout::is_outdated(cluster, context, name, &pod).await {
+            let say = |pod: &Value| ready::stalled(pod, now).unwrap_or_default();
+            let why = cluster.quote(context, &pod, say).await;
             let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
             return Readiness::Failed { message: format!("pod {pod_name}: {why}") };
         }
@@ -180,11 +188,15 @@ async fn newest_warning(
         .iter()
         .filter(|event| event["type"] == "Warning" && about_us(event))
         .max_by_key(|event| time_of(event))?;
-    let text = |field: &str| visible(newest[field].as_str().unwrap_or_default(), 300);
-    Some(format!("{}: {}", text("reason"), text("message")))
+    Some(cluster.quote(context, newest, event_text).await)
 }
 
-/// The end of what the pod's failing container wrote, bounded and escaped.
+fn event_text(event: &Value) -> String {
+    let text = |field: &str| visible(event[field].as_str().unwrap_or_default(), 300);
+    format!("{}: {}", text("reason"), text("message"))
+}
+
+/// The end of what the pod's failing container wrote: masked, then bounded and escaped.
 async fn log_tail(cluster: &KubeCluster, context: &CallContext, pod: &Value) -> Option<String> {
     let metadata = &pod["metadata"];
     let statuses = || {
@@ -198,17 +210,44 @@ async fn log_tail(cluster: &KubeCluster, context: &CallContext, pod: &Value) -> 
     let previous =
         failing["restartCount"].as_u64().unwrap_or(0) > 0 && failing["state"]["waiting"].is_object();
     let path = format!(
-        "/api/v1/namespaces/{}/pods/{}/log?container={}&tailLines={LOG_LINES}&limitBytes=16384&previous={previous}",
+        "/api/v1/namespaces/{}/pods/{}/log?container={}&tailLines={LOG_LINES}&limitBytes={LOG_BYTES}&previous={previous}",
         segment(metadata["namespace"].as_str()?),
         segment(metadata["name"].as_str()?),
         segment(failing["name"].as_str()?),
     );
     let text = cluster.access.text(context, &Call::get("cannot read a log", &path)).await.ok()?;
+    if text.is_empty() {
+        return None;
+    }
+    let text = match masking::secrets_of(&cluster.access, context, metadata["namespace"].as_str()?).await {
+        Ok(secrets) => secrets.text(whole_lines(&text)),
+        Err(_) => masking::WITHHELD.to_owned(),
+    };
     let lines: Vec<String> = text.lines().map(|line| format!("    {}", visible(line, LINE_LENGTH))).collect();
     let skip = lines.len().saturating_sub(LOG_LINES);
     (!lines.is_empty()).then(|| lines[skip..].join("\n"))
 }
 
+/// A log without the line in which the API has cut it: half a secret is not recognized. Of an only line the end is not shown.
+fn whole_lines(log: &str) -> &str {
+    match log.rsplit_once('\n') {
+        Some((whole, _)) if log.len() >= LOG_BYTES => whole,
+        _ => log,
+    }
+}
+
 fn completed(status: &Value) -> bool {
     status["state"]["terminated"]["exitCode"] == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LOG_BYTES, whole_lines};
+
+    #[test]
+    fn the_line_in_which_a_log_was_cut_is_left_out() {
+        let long = "x".repeat(LOG_BYTES - 4);
+        assert_eq!(whole_lines(&format!("{long}\ncan")), long);
+        assert_eq!(whole_lines("one\ntwo"), "one\ntwo");
+    }
 }

@@ -64,6 +64,11 @@ pub fn outputs(pods: &[Value]) -> Value {
     }
 }
 
+/// Whether these [`outputs`] have more than the number of a version, and so may have a secret.
+pub fn has_words(outputs: &Value) -> bool {
+    outputs[REPORTED].as_str().is_some_and(|text| !text.chars().all(|c| c.is_ascii_digit() || c == '.'))
+}
+
 /// What a Job reported when it was done, where that may be the version of a schema.
 pub fn version(record: &Record) -> Option<&str> {
     record.outputs[REPORTED].as_str().filter(|_| may_be_migration(&record.attributes["object"]))

@@ -31,7 +31,8 @@ pub async fn events(
 ) -> Result<Vec<ClusterEvent>, FlowError> {
     let state = session.state().await?;
     let context = session.reading(&kubeconfig_address(instance));
-    let all = access::cluster(session, instance).await?.list(&context, "v1", "Event", None, "").await?;
+    let cluster = access::cluster(session, instance).await?;
+    let all = cluster.list(&context, "v1", "Event", None, "").await?;
     let workloads = workloads(&state, instance);
     let records = state.resources.iter().filter(|(address, _)| address.scope() == instance);
     let recorded: BTreeSet<[&str; 3]> = records.filter_map(identity).collect();
@@ -47,7 +48,9 @@ pub async fn events(
             (None, Some(_)) => false,
         }
     };
-    let mut events: Vec<ClusterEvent> = all.iter().filter(is_meant).map(cluster_event).collect();
+    let meant: Vec<Value> = all.iter().filter(is_meant).cloned().collect();
+    let meant = cluster.masked(&context, meant).await?;
+    let mut events: Vec<ClusterEvent> = meant.iter().map(cluster_event).collect();
     if let Some(since) = since {
         let now = clock::now();
         events.retain(|event| Duration::from_millis(event.at_ms) + since >= now);

@@ -143,7 +143,10 @@ async fn has_images(
         let found = cluster.get(context, name).await?;
         let why = match found.as_ref().map(outcome) {
             Some(Some(Ok(()))) => return Ok(()),
-            Some(Some(Err(why))) => why,
+            Some(Some(Err(_))) => {
+                let pods = cluster.masked(context, found.as_slice().to_vec()).await?;
+                pods.first().and_then(outcome).and_then(Result::err).unwrap_or_default()
+            }
             Some(None) if started.elapsed() < LIMIT => {
                 waiting.more(&format!("node {node} to get the singletons' images")).await?;
                 continue;

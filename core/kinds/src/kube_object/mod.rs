@@ -39,7 +39,7 @@ use honey_reach::connect::Connections;
 use honey_rules::{
     active_only,
     guard::{is_open, is_policy, turned},
-    migration::outputs,
+    migration::{has_words, outputs},
     patience,
     singleton::{self, runs},
 };
@@ -331,8 +331,7 @@ impl Kind for KubeObject {
             cluster.wait_ready(context, &name, READY_LIMIT.max(given + VERDICT)).await?;
         }
         let outputs = match is_job && desired.wait {
-            // It is done, also where nobody can tell what it reported.
-            true => outputs(&cluster.pods_of(context, &name).await.unwrap_or_default()),
+            true => reported(context, cluster.as_ref(), &name).await,
             false => json!({}),
         };
         let id = identity(context, cluster.as_ref(), &desired.object).await?;
@@ -344,6 +343,13 @@ impl Kind for KubeObject {
         };
         Ok(Some(Found::new(id, attributes, outputs, ownership)))
     }
+}
+
+/// The outputs of a Job that is done. They stand in the state. It is done, also where nobody can tell what it reported.
+async fn reported(context: &CallContext, cluster: &dyn Cluster, name: &ObjectName) -> Value {
+    let pods = cluster.pods_of(context, name).await.unwrap_or_default();
+    let found = outputs(&pods);
+    if has_words(&found) { outputs(&cluster.masked(context, pods).await.unwrap_or_default()) } else { found }
 }
 
 impl KubeObject {

@@ -4,6 +4,7 @@
 
 mod applying;
 mod deletion;
+mod masking;
 mod pods;
 mod readiness;
 mod server;

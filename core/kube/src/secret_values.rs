@@ -1,0 +1,144 @@
+//! What of a Kubernetes Secret is masked: its values, and the parts of them that a program may print alone. Pure.
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use honey_model::{Secret, scrub::Scrubber, text::from_percent};
+use serde_json::Value;
+
+/// Shorter values are settings, such as `false` or a port, unless they are called a password: masking them garbles a text.
+const SHORTEST: usize = 6;
+/// Not even a password is masked that is shorter.
+const SHORTEST_PASSWORD: usize = 4;
+/// A line of a longer value is masked from this length on: the end of a log may begin in the middle of a key.
+const SHORTEST_LINE: usize = 8;
+/// So many letters and digits in a row are a token, wherever they stand.
+const SHORTEST_TOKEN: usize = 20;
+/// Larger values are not taken apart.
+const LARGEST: usize = 64 << 10;
+
+/// What the names of passwords have in them.
+const PASSWORDS: [&str; 6] = ["pass", "pwd", "secret", "token", "key", "auth"];
+/// The type of the Secrets in which Helm keeps its releases: large, and given to no pod.
+const HELM_RELEASE: &str = "helm.sh/release.v1";
+/// Keys with what everybody may know.
+const PUBLIC: [&str; 3] = ["ca.crt", "tls.crt", "namespace"];
+
+/// What masks the values of these Secrets.
+pub(crate) fn scrubber(secrets: &[Value]) -> Scrubber {
+    let mut scrubber = Scrubber::default();
+    for secret in secrets.iter().filter(|secret| secret["type"] != HELM_RELEASE) {
+        for (key, encoded) in secret["data"].as_object().into_iter().flatten() {
+            if !PUBLIC.contains(&key.as_str())
+                && let Ok(value) = STANDARD.decode(encoded.as_str().unwrap_or_default())
+            {
+                add(&mut scrubber, key, &Secret::new(value));
+            }
+        }
+    }
+    scrubber
+}
+
+fn add(scrubber: &mut Scrubber, key: &str, value: &Secret) {
+    let mut keep = |part: &[u8], shortest: usize| {
+        if part.len() >= shortest {
+            scrubber.add(part);
+        }
+    };
+    let shortest = if is_password(key) { SHORTEST_PASSWORD } else { SHORTEST };
+    if value.expose().trim_ascii().len() < shortest {
+        return;
+    }
+    keep(value.expose(), shortest);
+    keep(value.expose().trim_ascii(), shortest);
+    let Some(text) = value.expose_str().filter(|text| text.len() <= LARGEST) else { return };
+    for line in text.lines() {
+        keep(line.trim().as_bytes(), SHORTEST_LINE);
+        for word in line.split(|c: char| !c.is_ascii_alphanumeric()) {
+            keep(word.as_bytes(), SHORTEST_TOKEN);
+        }
+        for password in in_logins(line).into_iter().chain(named(line)) {
+            keep(password.as_bytes(), SHORTEST_PASSWORD);
+            let decoded: Vec<u8> = from_percent(password.as_bytes()).collect();
+            keep(Secret::new(decoded).expose(), SHORTEST_PASSWORD);
+        }
+    }
+}
+
+fn is_password(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    PASSWORDS.iter().any(|word| name.contains(word))
+}
+
+/// The passwords of the URLs in a line: `postgres://shop:PASSWORD@db`. An `@` may be part of one, or come behind the host.
+fn in_logins(line: &str) -> Vec<&str> {
+    let urls = line.split("://").skip(1).filter_map(|rest| rest.split_whitespace().next());
+    let logins = urls.flat_map(|url| [url.split_once('@'), url.rsplit_once('@')]).flatten();
+    logins.filter_map(|(login, _)| login.split_once(':')).map(|(_, password)| password).collect()
+}
+
+/// What a line calls a password: `password=VALUE` in a query or among settings, `"token": "VALUE"` in a file.
+fn named(line: &str) -> Vec<&str> {
+    let mut found = Vec::new();
+    for (at, _) in line.match_indices(['=', ':']) {
+        let before = line[..at].trim_end_matches([' ', '"', '\'']);
+        let name = before.rsplit(|c: char| !c.is_ascii_alphanumeric() && c != '_').next();
+        let rest = line[at + 1..].trim_start();
+        if !name.is_some_and(is_password) || rest.starts_with(['{', '[']) {
+            continue;
+        }
+        match rest.chars().next() {
+            Some(quote @ ('"' | '\'')) => found.extend(rest[1..].split(quote).next()),
+            _ => {
+                // These signs may end it, or be part of it.
+                found.extend(rest.split_whitespace().next());
+                found.extend(rest.split([' ', '&', ';', ',']).next());
+            }
+        }
+    }
+    found.retain(|value| !matches!(*value, "true" | "false" | "null"));
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use base64::{Engine as _, engine::general_purpose::STANDARD};
+    use serde_json::json;
+
+    use super::scrubber;
+
+    fn masked(key: &str, value: &str, text: &str) -> String {
+        scrubber(&[json!({ "data": { (key): STANDARD.encode(value) } })]).text(text)
+    }
+
+    #[test]
+    fn a_part_of_a_value_is_masked_where_it_stands_alone() {
+        for (value, part) in [
+            ("canary\n", "canary"),
+            ("postgres://shop:canary@db/shop?user=a@b", "canary"),
+            ("redis://:can%40ary@cache", "can@ary"),
+            ("redis://:can@a/ry@cache", "can@a/ry"),
+            ("postgres://db/shop?password=canary&sslmode=require", "canary"),
+            ("host=db password='can ary' user=shop", "can ary"),
+            (r#"{"auths":{"registry.example":{"username":"shop","password":"canary"}}}"#, "canary"),
+            ("smtp:\n  api_key: canary\n", "canary"),
+            ("-----BEGIN-----\nfirst+line\ncanary+line\n-----END-----\n", "canary+line"),
+            ("https://hooks.example/services/canary0123456789abcdef", "canary0123456789abcdef"),
+        ] {
+            assert_eq!(masked("VALUE", value, &format!("shop has <{part}>")), "shop has <****>", "{value}");
+        }
+    }
+
+    #[test]
+    fn settings_do_not_garble_a_text() {
+        let text = "production: false at port 5432 of honeydue";
+        for (key, value) in [
+            ("STAGE", "prod"),
+            ("DEBUG", "false"),
+            ("PORT", "5432"),
+            ("PASSWORD", "o"),
+            ("namespace", "honeydue"),
+        ] {
+            assert_eq!(masked(key, value, text), text, "{key}");
+        }
+        assert_eq!(masked("DB_PASSWORD", "k9x2", "with k9x2"), "with ****");
+    }
+}

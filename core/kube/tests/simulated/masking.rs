@@ -1,0 +1,95 @@
+//! What is quoted of a cluster has no secrets.
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use honey_lab::kube::{ApiFault, JobFault};
+use honey_ports::cluster::Readiness;
+use serde_json::{Value, json};
+
+use crate::support::{Rehearsal, job, object_name, rehearse};
+
+const PASSWORD: &str = "canary-password";
+const URL: &str = "postgres://shop:canary-password@db/shop";
+
+fn secret() -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "app", "namespace": "honeydue"},
+        "data": {"DATABASE_URL": STANDARD.encode(URL), "DEBUG": STANDARD.encode("no")},
+    })
+}
+
+fn refusal(method: &str, message: String) -> ApiFault {
+    ApiFault {
+        method: method.into(),
+        path: "secrets".into(),
+        status: 403,
+        message,
+        times: 50,
+        after_effect: false,
+    }
+}
+
+/// Why a Job failed that wrote this.
+async fn failure(lab: &Rehearsal, log: String) -> String {
+    lab.lab.script_job("migrate", JobFault::Fail { log });
+    lab.apply(&job("migrate")).await.unwrap();
+    lab.wait(&object_name(&job("migrate"))).await.unwrap_err().message
+}
+
+#[tokio::test]
+async fn the_end_of_a_log_has_no_secret_nor_half_of_one() {
+    let lab = rehearse().await;
+    lab.apply(&secret()).await.unwrap();
+    // A line is cut after 200 characters.
+    let log = format!("cannot open {URL}\nno login with {PASSWORD}\n{}{PASSWORD}", ".".repeat(192));
+    let message = failure(&lab, log).await;
+    assert!(message.contains("cannot open ****") && message.contains("no login with ****"), "{message}");
+    assert!(!message.contains("canary"), "{message}");
+}
+
+#[tokio::test]
+async fn a_log_is_not_shown_where_the_secrets_cannot_be_read() {
+    let lab = rehearse().await;
+    lab.lab.script_api(refusal("GET", "forbidden".into()));
+    let message = failure(&lab, format!("cannot open {URL}")).await;
+    assert!(message.contains("BackoffLimitExceeded") && message.contains("not shown"), "{message}");
+    assert!(!message.contains("canary"), "{message}");
+}
+
+#[tokio::test]
+async fn a_status_has_no_secret() {
+    let lab = rehearse().await;
+    lab.apply(&secret()).await.unwrap();
+    lab.lab.set_controllers(false);
+    let name = object_name(&job("migrate"));
+    lab.apply(&job("migrate")).await.unwrap();
+    let failed = json!({"type": "Failed", "status": "True", "message": format!("cannot open {URL}")});
+    let patch = json!({"status": {"conditions": [failed]}});
+    lab.cluster.patch_status(&lab.context, &name, &patch).await.unwrap();
+    let found = lab.cluster.readiness(&lab.context, &name).await.unwrap();
+    assert_eq!(found, Readiness::Failed { message: "cannot open ****".into() });
+}
+
+#[tokio::test]
+async fn events_and_what_a_pod_reports_are_masked_for_who_quotes_them() {
+    let lab = rehearse().await;
+    lab.apply(&secret()).await.unwrap();
+    let objects = |text: &str| {
+        let metadata = json!({"namespace": "honeydue"});
+        let container = json!({"state": {"terminated": {"message": text}}});
+        vec![
+            json!({"metadata": metadata, "message": text}),
+            json!({"metadata": metadata, "status": {"containerStatuses": [container]}}),
+        ]
+    };
+    assert_eq!(lab.cluster.masked(&lab.context, objects(URL)).await.unwrap(), objects("****"));
+}
+
+#[tokio::test]
+async fn a_webhook_that_refuses_a_secret_does_not_tell_its_values() {
+    let lab = rehearse().await;
+    let echo = format!("admission webhook denied the request: {} has {PASSWORD}", STANDARD.encode(URL));
+    lab.lab.script_api(refusal("PATCH", echo));
+    let fault = lab.apply(&secret()).await.unwrap_err();
+    assert_eq!(fault.code, "HNY0608");
+    assert_eq!(fault.vendor.unwrap().message, "admission webhook denied the request: **** has ****");
+}
