@@ -5,6 +5,7 @@ mod circles;
 mod files;
 mod floors;
 mod program;
+mod prose;
 mod shell;
 mod spelling;
 
@@ -103,6 +104,7 @@ fn layout(problems: &mut Vec<String>) -> Result<(), Failure> {
         lengths.push(text.lines().count());
         check_file(&shown, &text, &vendors, problems);
         check_examples(&shown, &text, problems);
+        prose::check(&shown, &text, problems);
     }
     arrows::check(problems)?;
     circles::check(&["core", "plugins", "providers"].map(|name| root().join(name)), problems)?;

@@ -1,0 +1,143 @@
+//! The core decides nothing by the text of a finding: no code compares or searches a `summary`, `message` or `help`.
+//!
+//! The check reads the source as text. It sees the field where it is used, and does not follow it into a variable.
+
+/// The fields of `Diagnostic`, `Fault` and `Check` that are written for people.
+const FIELDS: &[&str] = &[".summary", ".message", ".help"];
+/// What gives the same text again.
+const SAME_TEXT: &[&str] = &[
+    ".as_str()",
+    ".as_deref()",
+    ".as_ref()",
+    ".clone()",
+    ".unwrap_or_default()",
+    ".trim()",
+    ".to_lowercase()",
+];
+/// What compares or searches the text before it.
+const AFTER: &[&str] = &[
+    "==",
+    "!=",
+    ".contains(",
+    ".starts_with(",
+    ".ends_with(",
+    ".strip_",
+    ".split",
+    ".rsplit",
+    ".find(",
+    ".rfind(",
+    ".eq",
+    ".is_some_and(",
+];
+/// What compares with the text after it, or searches for it.
+const BEFORE: &[&str] = &["==", "!=", ".contains(", ".starts_with(", ".ends_with("];
+/// Crates that are no part of the product, beside those of the lab.
+const NO_PRODUCT: &[&str] = &["fakes", "fault-proxy", "xtask"];
+/// Files that may.
+const ALLOWED: &[&str] = &[
+    // The API server's words, where it has no code for a failure.
+    "core/kube/src/eviction.rs",
+    "core/kube/src/fault.rs",
+    // Whether a plugin hands a vendor's words on.
+    "core/conformance/src/checks/faults.rs",
+    // Whether two faults are exactly the same.
+    "core/model/src/fault.rs",
+];
+
+/// Adds the places of a file that decide by a finding's text. `shown` is its path from the root.
+pub(super) fn check(shown: &str, text: &str, problems: &mut Vec<String>) {
+    if is_product(shown) && !ALLOWED.contains(&shown) {
+        problems.extend(deciding(text).into_iter().map(|line| {
+            format!("{shown}:{line}: compares or searches the text of a finding; decide by a code, a class or another type (core/xtask/src/tidy/prose.rs)")
+        }));
+    }
+}
+
+fn is_product(shown: &str) -> bool {
+    let Some((krate, rest)) = shown.strip_prefix("core/").and_then(|rest| rest.split_once("/src/")) else {
+        return false;
+    };
+    let is_test = rest.ends_with("tests.rs") || rest.contains("tests/");
+    !(is_test || krate.starts_with("lab") || NO_PRODUCT.contains(&krate))
+}
+
+/// The numbers of the lines in which a text is compared or searched, outside of comments and tests.
+fn deciding(text: &str) -> Vec<usize> {
+    let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
+    let lines: Vec<&str> =
+        product.lines().map(|line| if line.trim_start().starts_with("//") { "" } else { line }).collect();
+    let code = lines.join("\n");
+    let mut found = Vec::new();
+    for field in FIELDS {
+        for (at, _) in code.match_indices(*field) {
+            let (before, after) = (&code[..at], &code[at + field.len()..]);
+            if decides(before, after) {
+                found.push(before.matches('\n').count() + 1);
+            }
+        }
+    }
+    found.sort_unstable();
+    found.dedup();
+    found
+}
+
+/// By the code on both sides of a field's name.
+fn decides(before: &str, after: &str) -> bool {
+    let is_of_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    // A longer name, or a method.
+    if after.starts_with(is_of_name) || after.starts_with('(') {
+        return false;
+    }
+    let mut after = after.trim_start();
+    while let Some(same) = SAME_TEXT.iter().find(|same| after.starts_with(**same)) {
+        after = after[same.len()..].trim_start();
+    }
+    let is_of_path = |letter: char| is_of_name(letter) || matches!(letter, '.' | '&' | '*');
+    let before = before.trim_end().trim_end_matches(is_of_path).trim_end();
+    AFTER.iter().any(|start| after.starts_with(*start)) || BEFORE.iter().any(|end| before.ends_with(*end))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{check, deciding};
+
+    #[test]
+    fn comparing_and_searching_are_found() {
+        for code in [
+            "one.summary == wanted",
+            "wanted != one.fault.message",
+            "notes.contains(&one.summary)",
+            "finding.summary.split(' ')",
+            "fault.help\n    .as_deref()\n    .is_some_and(is_known)",
+        ] {
+            assert_eq!(deciding(code), [1], "{code}");
+        }
+    }
+
+    #[test]
+    fn handing_on_comments_and_tests_are_not() {
+        for code in [
+            "finding.help = fault.help.clone();",
+            "one.help.is_none()",
+            "one.messages.contains(&other)",
+            "wanted == plan.summary()",
+            "// one.summary == wanted",
+            "#[cfg(test)]\nmod tests {\n    one.summary == wanted",
+        ] {
+            assert!(deciding(code).is_empty(), "{code}");
+        }
+    }
+
+    #[test]
+    fn only_the_product_is_checked() {
+        let is_refused = |shown: &str| {
+            let mut problems = Vec::new();
+            check(shown, "fault.message.contains(BUSY)", &mut problems);
+            !problems.is_empty()
+        };
+        assert!(is_refused("core/flow/src/error.rs"));
+        for shown in ["core/kube/src/fault.rs", "core/flow/tests/verbs/stack.rs", "core/lab/src/world.rs"] {
+            assert!(!is_refused(shown), "{shown}");
+        }
+    }
+}
