@@ -107,6 +107,15 @@ pub fn front(objects: &[&Value], hosts: &[String], workload: Option<&Value>) -> 
     })
 }
 
+/// Whether a request for a page gets to the pods of `workload`. Of the paths of its name the longest that fits counts.
+pub fn serves(objects: &[&Value], workload: &Value, page: &Page) -> bool {
+    let mut routes = routes(objects, &page.host);
+    routes.retain(|route| is_below(&page.path, &from_root(route.prefix)));
+    let longest = routes.iter().map(|route| route.prefix.len()).max();
+    let mut counting = routes.iter().filter(|route| Some(route.prefix.len()) == longest);
+    counting.any(|route| behind(objects, route).contains(&workload))
+}
+
 fn page(objects: &[&Value], host: &str) -> Option<Page> {
     let mut routes = routes(objects, host);
     let leads_nowhere = routes.is_empty();
@@ -178,7 +187,7 @@ fn has_tls(ingress: &Value, host: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Known, Page, front, hosts, leads_anywhere, pages};
+    use super::{Known, Page, front, hosts, leads_anywhere, pages, serves};
 
     fn ingress(host: &str, path: &str, service: &str) -> Value {
         let path = json!({"path": path, "backend": {"service": {"name": service}}});
@@ -280,6 +289,22 @@ mod tests {
         assert_eq!(address(Some(4)).as_deref(), Some("x/v1"));
         assert_eq!(address(Some(6)).as_deref(), Some("x/"));
         assert_eq!(address(Some(8)), None, "nothing leads there");
+    }
+
+    #[test]
+    fn a_page_is_served_by_what_its_longest_path_leads_to() {
+        let mut objects = vec![ingress("x", "/", "web"), ingress("x", "/v1", "api")];
+        for name in ["web", "api", "cache"] {
+            objects.extend(behind(name, "/"));
+        }
+        let objects: Vec<&Value> = objects.iter().collect();
+        let by = |host: &str, path: &str| {
+            let page = Page { host: host.into(), path: path.into(), secure: false, known: Known::Guessed };
+            [3, 5, 7].map(|index| serves(&objects, objects[index], &page))
+        };
+        assert_eq!(by("x", "/"), [true, false, false]);
+        assert_eq!(by("x", "/v1/ready"), [false, true, false]);
+        assert_eq!(by("y", "/"), [false; 3]);
     }
 
     #[test]

@@ -121,19 +121,22 @@ async fn service(
         return (vec![Check::undeclared("stack", "the configuration has none")], Vec::new());
     }
     let limit = if occasion == Occasion::Status { ANSWER_LIMIT } else { PATIENCE + ANSWER_LIMIT };
-    let (names, metrics) = futures::join!(
-        timeout(limit, Box::pin(names::ask(session, state, instance, occasion))),
+    let ((mut checks, served), metrics) = futures::join!(
+        public_names(session, state, instance, occasion, &[], limit),
         timeout(limit, Box::pin(metrics::check(session, state, instance, occasion.patience()))),
     );
-    // Machines say soon that they cannot be asked. What takes longer is a page.
-    let (mut checks, served) =
-        names.unwrap_or_else(|_| (vec![late("public names", codes::NAMES_NOT_SERVED, limit)], Vec::new()));
     let mut metrics = metrics.unwrap_or_else(|_| late("metrics", codes::CHECK_NOT_MADE, limit));
     if occasion.is_change() {
         // Their store learns of a change a minute later.
         metrics = warned(metrics, instance);
-        let marked = not_waited_for::of(state, instance, occasion);
-        checks = Box::pin(not_waited_for::excuse(session, instance, &marked, checks)).await;
+        if checks.iter().any(Check::is_finding) {
+            let waiting = Box::pin(not_waited_for::hosts(session, state, instance, occasion)).await;
+            if !waiting.is_empty() {
+                // A check is about all names at once: what it finds without these is not excused.
+                let (others, _) = public_names(session, state, instance, occasion, &waiting, limit).await;
+                checks = not_waited_for::excuse(checks, others, instance);
+            }
+        }
         // Nobody is led to a standby. Whether it could take over is for `honey readiness` to say.
         if !state.active.may_run_singletons(instance) {
             checks = checks.into_iter().map(|check| warned(check, instance)).collect();
@@ -141,6 +144,20 @@ async fn service(
     }
     checks.push(metrics);
     (checks, served)
+}
+
+/// The checks of the public names but those in `without`, within a limit.
+async fn public_names(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    occasion: Occasion<'_>,
+    without: &[String],
+    limit: Duration,
+) -> (Vec<Check>, Vec<Served>) {
+    let asked = timeout(limit, Box::pin(names::ask(session, state, instance, occasion, without))).await;
+    // Machines say soon that they cannot be asked. What takes longer is a page.
+    asked.unwrap_or_else(|_| (vec![late("public names", codes::NAMES_NOT_SERVED, limit)], Vec::new()))
 }
 
 /// What a cluster says at once: of its nodes, its singletons and its other workloads.

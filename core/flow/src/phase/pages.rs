@@ -169,12 +169,25 @@ pub(crate) async fn ask(
     instance: &str,
     patience: Duration,
 ) -> Result<Asked, String> {
-    let pages = public(session, state, instance);
+    ask_for(session, state, instance, &public(session, state, instance), patience).await
+}
+
+/// The same for these pages.
+///
+/// # Errors
+/// Why a machine could not be asked.
+pub(crate) async fn ask_for(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    pages: &[Page],
+    patience: Duration,
+) -> Result<Asked, String> {
     if pages.is_empty() {
         return Ok(Asked::default());
     }
     let machines = nodes(session, instance).await.map_err(|error| error.to_string())?;
-    let all = machines.iter().map(|server| on(session, instance, server, &pages, patience));
+    let all = machines.iter().map(|server| on(session, instance, server, pages, patience));
     let served = futures::future::try_join_all(all).await?.concat();
     Ok(Asked { names: pages.len(), nodes: machines.len(), leads: lead_anywhere(state, instance), served })
 }

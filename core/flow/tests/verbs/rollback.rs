@@ -340,6 +340,72 @@ async fn a_secret_of_the_configuration_is_missed_after_a_rollback_too() {
     assert!(after.is_finding() && after.text.contains("applied and gone: Secret/app"), "{after:?}");
 }
 
+const CACHE: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: cache, annotations: { honey.dev/wait: \"false\" } }
+spec:
+  selector: { matchLabels: { app: cache } }
+  template:
+    metadata: { labels: { app: cache } }
+    spec: { containers: [{ name: cache, image: \"registry.example/shop:1\" }] }
+";
+/// Leads the name `HOST` to the pods of `APP`.
+const SITE: &str = "\
+apiVersion: v1
+kind: Service
+metadata: { name: HOST }
+spec: { selector: { app: APP }, ports: [{ port: 80 }] }
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: { name: HOST }
+spec:
+  rules:
+    - host: HOST.shop.example
+      http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: HOST, port: { number: 80 } } } }] }
+";
+
+/// Applies the stack as it is, and then with the next image for its api.
+async fn applied_twice(stack: &SecretStack) {
+    stack.apply().await.unwrap();
+    std::fs::write(stack.folder.path().join("app.yaml"), STACK.replacen("shop:1", "shop:2", 1)).unwrap();
+    stack.apply().await.unwrap();
+}
+
+/// A rollback ends with the checks of a whole apply.
+#[tokio::test(start_paused = true)]
+async fn a_workload_that_nobody_waits_for_excuses_its_own_pages_alone() {
+    for (sites, unserved) in [
+        (vec![("www", "cache")], None),
+        (vec![("www", "api")], Some("www.shop.example")),
+        (vec![("www", "cache"), ("orders", "api")], Some("orders.shop.example")),
+    ] {
+        let mut stack = SecretStack::new(generated()).await;
+        std::fs::write(stack.folder.path().join("cache.yaml"), CACHE).unwrap();
+        for (host, app) in &sites {
+            let site = SITE.replace("HOST", host).replace("APP", app);
+            std::fs::write(stack.folder.path().join(format!("{host}.yaml")), site).unwrap();
+        }
+        applied_twice(&stack).await;
+        let shop = &mut stack.shop;
+        shop.config.dns.as_mut().unwrap().names = sites.iter().map(|(host, _)| (*host).to_owned()).collect();
+        shop.config.verify.outside = false;
+        shop.cluster("north").fails(&named("Deployment", "cache"), "it takes long");
+        shop.host("north", 1).serves(503);
+        match (roll_back(shop, None).await, unserved) {
+            (Ok(applied), None) => {
+                let found = applied.checks.iter().find(|check| check.text.contains("HTTP 503"));
+                assert_eq!(found.map(|check| check.outcome), Some(Outcome::Warning), "{applied:?}");
+            }
+            (Err(FlowError::Unhealthy(failed)), Some(host)) => {
+                assert!(failed.len() == 1 && failed[0].text.contains(host), "{failed:?}");
+            }
+            (other, _) => panic!("{sites:?}: {other:?}"),
+        }
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_secret_of_the_manifests_comes_back() {
     let shop = shop().await;

@@ -30,7 +30,7 @@ async fn waits_for_authority(session: &Session, state: &State, instance: &str, f
     }
     // As after an apply that made the names: the edge is not asked.
     let occasion = Occasion::Applied { unchanged: &[], new_names: true };
-    let (checks, _) = Box::pin(names::ask(session, state, instance, occasion)).await;
+    let (checks, _) = Box::pin(names::ask(session, state, instance, occasion, &[])).await;
     checks.iter().any(is_unfit)
 }
 

@@ -23,15 +23,17 @@ const EDGE: &str = "public names through the edge";
 
 /// Whether every node serves every name, and with a certificate that lasts; whether servers do so at their public addresses,
 /// too; and whether visitors get there through the edge. Beside the checks what each node served. Takes the patience of the
-/// occasion and a minute at most.
+/// occasion and a minute at most. The names in `without` are not asked for.
 pub(super) async fn ask(
     session: &Session,
     state: &State,
     instance: &str,
     occasion: Occasion<'_>,
+    without: &[String],
 ) -> (Vec<Check>, Vec<Served>) {
     let undeclared = |why: &str| (vec![Check::undeclared(ON_NODES, why)], Vec::new());
-    let public = pages::public(session, state, instance);
+    let mut public = pages::public(session, state, instance);
+    public.retain(|page| !without.contains(&page.host));
     if public.is_empty() {
         return undeclared("no public name has a page here");
     }
@@ -39,8 +41,9 @@ pub(super) async fn ask(
         return undeclared("the stack has no Ingress for the public names");
     }
     // Who asks as visitors do finds a name without a route wanting, but not at the end of a run.
-    let visited =
+    let mut visited =
         if occasion.is_change() { public.clone() } else { pages::visited(session, state, instance) };
+    visited.retain(|page| !without.contains(&page.host));
     let come_straight = session.config.dns.as_ref().is_none_or(|dns| !dns.proxied);
     let edge = async {
         if let Some(why) = without_edge(session, state.active.may_run_singletons(instance), occasion) {
@@ -49,7 +52,7 @@ pub(super) async fn ask(
         let Edge { check, gets_in, wrong } = through_the_edge(session, &visited).await;
         (check, Some(gets_in), wrong)
     };
-    let on_nodes = Box::pin(pages::ask(session, state, instance, occasion.patience()));
+    let on_nodes = Box::pin(pages::ask_for(session, state, instance, &public, occasion.patience()));
     let outside = Box::pin(outside::check(session, instance, if come_straight { &visited } else { &public }));
     let (on_nodes, outside, (edge, gets_in, wrong)) = futures::join!(on_nodes, outside, edge);
     let (on_nodes, served) = match on_nodes {

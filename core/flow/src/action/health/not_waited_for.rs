@@ -3,10 +3,11 @@
 use honey_cluster_ops::recorded::name_of;
 use honey_model::{Check, State, codes};
 use honey_ports::cluster::{ObjectName, Readiness};
-use honey_rules::annotations::is_not_waited_for;
+use honey_rules::{annotations::is_not_waited_for, pages::serves};
+use serde_json::Value;
 
 use super::occasion::{Occasion, warned};
-use crate::{Session, action::rehearsal::steps::context, objects};
+use crate::{Session, action::rehearsal::steps::context, objects, phase::pages};
 
 /// Those that need not be ready now. After a move all have to be: visitors were led there.
 pub(super) fn of(state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<ObjectName> {
@@ -17,21 +18,40 @@ pub(super) fn of(state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<O
     marked.filter_map(|object| name_of(object).ok()).collect()
 }
 
-/// The checks of the public names, as warnings while one of these objects is not ready: any page may need it.
-pub(super) async fn excuse(
+/// The public names whose page one of them serves that is not ready.
+pub(super) async fn hosts(
     session: &Session,
+    state: &State,
     instance: &str,
-    marked: &[ObjectName],
-    checks: Vec<Check>,
-) -> Vec<Check> {
-    if marked.is_empty() || !checks.iter().any(Check::is_finding) {
-        return checks;
+    occasion: Occasion<'_>,
+) -> Vec<String> {
+    let marked = of(state, instance, occasion);
+    if marked.is_empty() {
+        return Vec::new();
     }
-    let Ok(cluster) = session.cluster(instance).await else { return checks };
+    let Ok(cluster) = session.cluster(instance).await else { return Vec::new() };
     let context = context(session, instance);
-    for name in marked {
-        if cluster.readiness(&context, name).await.is_ok_and(|found| !matches!(found, Readiness::Ready)) {
-            return checks.into_iter().map(|check| excused(check, instance)).collect();
+    let objects: Vec<&Value> = objects::recorded(state, instance).collect();
+    let public = pages::public(session, state, instance);
+    let mut hosts = Vec::new();
+    for object in &objects {
+        let Some(name) = name_of(object).ok().filter(|name| marked.contains(name)) else { continue };
+        if cluster.readiness(&context, &name).await.is_ok_and(|found| !matches!(found, Readiness::Ready)) {
+            let own = public.iter().filter(|page| serves(&objects, object, page));
+            hosts.extend(own.map(|page| page.host.clone()));
+        }
+    }
+    hosts
+}
+
+/// The `checks` of all public names as warnings, except for what the same checks find wrong with the `others`: the names that
+/// are not among [`hosts`].
+pub(super) fn excuse(checks: Vec<Check>, others: Vec<Check>, instance: &str) -> Vec<Check> {
+    let mut checks: Vec<Check> = checks.into_iter().map(|check| excused(check, instance)).collect();
+    for found in others.into_iter().filter(Check::is_finding) {
+        match checks.iter().position(|check| check.subject == found.subject) {
+            Some(place) => checks[place] = found,
+            None => checks.push(found),
         }
     }
     checks
