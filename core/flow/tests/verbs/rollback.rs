@@ -340,6 +340,18 @@ async fn a_secret_of_the_configuration_is_missed_after_a_rollback_too() {
     assert!(after.is_finding() && after.text.contains("applied and gone: Secret/app"), "{after:?}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_rollback_does_not_end_well_without_a_secret_of_the_configuration() {
+    let stack = SecretStack::new(generated()).await;
+    applied_twice(&stack).await;
+    let shop = &stack.shop;
+    shop.cluster("north").delete(&context(&["north", "stack"]), &named("Secret", "app")).await.unwrap();
+    let ended = roll_back(shop, None).await;
+    let Err(FlowError::Unhealthy(failed)) = &ended else { panic!("{ended:?}") };
+    assert!(failed.len() == 1 && failed[0].text == "applied and gone: Secret/app", "{failed:?}");
+    assert_eq!(image(shop), "registry.example/shop:1");
+}
+
 const CACHE: &str = "\
 apiVersion: apps/v1
 kind: Deployment

@@ -41,7 +41,9 @@ pub(super) async fn checks(
 ) -> Vec<Check> {
     let mut checks = match occasion {
         Occasion::Verify => planned(session, state, instance).await,
-        Occasion::Applied { unchanged, .. } => compared(session, &[], unchanged),
+        Occasion::Applied { unchanged, .. } => {
+            with_left_out(session, state, instance, compared(session, &[], unchanged)).await
+        }
         Occasion::Status | Occasion::Moved => {
             let mut checks =
                 vec![Check::left_out(CONFIGURATION, "that takes a plan, as `honey verify` makes one")];
@@ -83,9 +85,18 @@ async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check>
         }
     };
     let differing: Vec<&Address> = plan.operations.iter().map(|operation| &operation.address).collect();
-    let mut checks = compared(session, &differing, &plan.unchanged);
+    with_left_out(session, state, instance, compared(session, &differing, &plan.unchanged)).await
+}
+
+/// The plan of a revision leaves out what no rollback changes, such as the Secrets of the configuration: where an instance is
+/// rolled back, the `checks` by its plan also say whether all is there.
+async fn with_left_out(
+    session: &Session,
+    state: &State,
+    instance: &str,
+    mut checks: Vec<Check>,
+) -> Vec<Check> {
     if state.rolled_back.contains_key(instance) {
-        // The plan of a revision leaves out what no rollback changes, such as the Secrets of the configuration.
         for (subject, kinds) in EXPECTED {
             if let Some(check) = checks.iter_mut().find(|check| check.subject == subject) {
                 let found = Box::pin(there(session, state, instance, subject, kinds)).await;
