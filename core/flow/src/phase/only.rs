@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
 use honey_model::{Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, value};
 use honey_plan::{Part, Selection};
-use honey_rules::{active_only::is_changed_migration, images::places};
+use honey_rules::{
+    active_only::{is_changed_migration, is_new_migration},
+    images::places,
+};
 
 use super::prepare::{self, Wanted};
 use crate::{FlowError, Session, image::stand_in::original, phase::prepared::Prepared};
@@ -133,8 +136,9 @@ fn programs(part: &Part, desired: &Desired) -> Vec<Address> {
     before.filter(is_program).cloned().collect()
 }
 
-/// The migrations that selected objects and the pods of a part wait for, also through others, and that are not wanted as they ran:
-/// new code must not meet the old schema. One with a stand-in for its image is among them until that has been asked for.
+/// The migrations that selected objects and the pods of a part wait for, also through others, and that never ran or are not
+/// wanted as they ran: new code must not meet the old schema. One with a stand-in for its image is among them until that has
+/// been asked for.
 fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
     let mut waiting: Vec<&Resource> =
         part.observed().iter().filter_map(|address| desired.resources.get(address)).collect();
@@ -143,18 +147,19 @@ fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
         object.is_some_and(|object| part.selection().selects(&one.address) || !places(object).is_empty())
     });
     let mut seen: BTreeSet<&Address> = BTreeSet::new();
-    let mut changed = Vec::new();
+    let mut due = Vec::new();
     while let Some(resource) = waiting.pop() {
         for before in resource.after.iter().filter_map(|address| desired.resources.get(address)) {
             if seen.insert(&before.address) {
                 waiting.push(before);
-                if is_changed_migration(state, &before.address, &before.desired["object"]) {
-                    changed.push(before.address.clone());
+                let (address, object) = (&before.address, &before.desired["object"]);
+                if is_new_migration(state, address, object) || is_changed_migration(state, address, object) {
+                    due.push(address.clone());
                 }
             }
         }
     }
-    changed
+    due
 }
 
 /// What a resource is made from: references, and what the pods of a workload are started with.

@@ -148,6 +148,28 @@ async fn a_part_brings_the_migration_that_it_waits_for_where_that_has_changed() 
     assert_eq!(migrates(&stack, "Deployment/api").await, (true, true));
 }
 
+/// Between the two are the api and the worker, which were applied.
+#[tokio::test(start_paused = true)]
+async fn a_part_brings_a_new_migration_from_behind_a_phase_that_was_applied() {
+    let report = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: report, annotations: { honey.dev/phase: resources } }
+spec:
+  selector: { matchLabels: { app: report } }
+  template:
+    metadata: { labels: { app: report } }
+    spec: { containers: [{ name: report, image: \"registry.example/shop:1\" }] }
+";
+    let stack = SecretStack::new(generated()).await;
+    std::fs::write(stack.folder.path().join("report.yaml"), report).unwrap();
+    release(&stack, 1, 1);
+    assert_eq!(migrates(&stack, "Deployment/report").await, (true, true));
+    assert_eq!(migrates(&stack, "Secret/app").await, (false, false), "it does not wait for it");
+    stack.apply().await.unwrap();
+    assert_eq!(migrates(&stack, "Deployment/report").await, (false, false), "it has run");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_part_says_of_no_job_outside_of_it_that_it_runs() {
     let stack = SecretStack::new(generated()).await;
