@@ -65,10 +65,21 @@ pub(crate) async fn check(
         // Not built yet.
         Err(_) => {}
     }
-    missing.iter().map(|(name, users)| finding(name, users)).collect()
+    missing.iter().map(|(name, users)| finding(name, users, desired)).collect()
 }
 
-fn finding(name: &ObjectName, users: &[String]) -> Diagnostic {
+/// Where the configuration names it: a Secret that an issuer proves names with comes from where that issuer does.
+fn origin<'a>(name: &ObjectName, desired: &'a Desired) -> &'a str {
+    let source = format!("{}/{}", name.kind, name.name);
+    let issuer = desired.resources.values().find(|one| {
+        let object = &one.desired["object"];
+        object["metadata"]["namespace"].as_str() == name.namespace.as_deref()
+            && proving(object).contains(&source)
+    });
+    issuer.map_or("stack", |one| one.origin.as_str())
+}
+
+fn finding(name: &ObjectName, users: &[String], desired: &Desired) -> Diagnostic {
     let (shown, users) = (visible(&name.name, 120), listed(users, NAMED));
     let give =
         |place: &str| format!("give it {place}, or correct the name; where somebody makes it later, nothing");
@@ -94,7 +105,7 @@ fn finding(name: &ObjectName, users: &[String]) -> Diagnostic {
             (format!("nobody makes {kind}/{shown}: {effect} {users}"), help.to_owned())
         }
     };
-    Diagnostic::warning(codes::NOBODY_MAKES_SOURCE, text).with_help(help).at("stack")
+    Diagnostic::warning(codes::NOBODY_MAKES_SOURCE, text).with_help(help).at(origin(name, desired))
 }
 
 /// Namespaces that objects are for and nobody seems to make, with those objects.
@@ -181,9 +192,10 @@ pub(crate) fn is_of_every_cluster(namespace: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use honey_model::{Address, Desired, Lifecycle, Resource};
     use serde_json::{Value, json};
 
-    use super::{missing, namespaces};
+    use super::{finding, missing, namespaces};
 
     fn object(version: &str, kind: &str, name: &str, spec: Value) -> Value {
         json!({ "apiVersion": version, "kind": kind, "metadata": { "name": name, "namespace": "shop" }, "spec": spec })
@@ -269,6 +281,31 @@ mod tests {
         assert_eq!(lacking("made", &nothing), [""; 0]);
         let sealed = object("example.org/v1", "SealedSecret", "dns-token", json!({}));
         assert_eq!(lacking("dns-token", &sealed), [""; 0]);
+    }
+
+    #[test]
+    fn the_secret_of_an_issuer_is_missed_where_the_configuration_names_it() {
+        let solver = json!({ "dns01": { "vendor": { "apiTokenSecretRef": { "name": "dns-token" } } } });
+        let issuer =
+            object("cert-manager.io/v1", "Issuer", "names", json!({ "acme": { "solvers": [solver] } }));
+        let pod = env_from("secretRef", "smtp");
+        let web = object("apps/v1", "Deployment", "web", json!({ "template": { "spec": pod } }));
+        let wanted = Resource {
+            address: Address::of(&["a", "kube", "shop", "Issuer", "names"]),
+            kind: "kube-object".to_owned(),
+            driver: "honey".to_owned(),
+            desired: json!({ "object": issuer }),
+            after: Vec::new(),
+            instead_of: Vec::new(),
+            lifecycle: Lifecycle::default(),
+            origin: "tls.acme.dns01".to_owned(),
+        };
+        let mut desired = Desired::default();
+        desired.resources.insert(wanted.address.clone(), wanted);
+        let found = missing(&[&issuer, &web], |_, _| true);
+        let paths: Vec<String> =
+            found.iter().map(|(name, users)| finding(name, users, &desired).path).collect();
+        assert_eq!(paths, ["tls.acme.dns01", "stack"]);
     }
 
     #[test]
