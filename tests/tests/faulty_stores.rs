@@ -71,7 +71,7 @@ async fn a_state_that_is_said_to_be_written_is_there() {
                 store.faults.disarm();
                 let there = theirs.load().await.unwrap().unwrap();
                 match &saved {
-                    Ok(()) => assert_eq!(there, state, "{fault:?} after {after}: {}", shared.shown()),
+                    Ok(()) => assert_eq!(there, state, "{fault:?} after {after}: {}", shared.location()),
                     Err(fault) => assert!(fault.help.is_some(), "{fault}"),
                 }
                 if (fault, after) == (Fault::LosesWrite, 1) {

@@ -21,8 +21,8 @@ pub struct Storage {
     pub store: Store,
     /// Secrets.
     pub vault: Vault,
-    /// Its name for people.
-    pub shown: String,
+    /// Where it is, as messages name it: a folder, a bucket or a database.
+    pub location: String,
 }
 
 /// The folder of this machine that has the state, or what belongs to this machine alone beside a shared one.
@@ -79,9 +79,9 @@ impl Opening {
     /// Where it cannot be made.
     pub fn folder(self) -> Result<Storage, WireError> {
         let folder = state_folder(&self.config, &self.base);
-        let (sources, shown) = (self.sources()?, folder.display().to_string());
+        let (sources, location) = (self.sources()?, folder.display().to_string());
         let store = Store::local(&folder, self.options)?;
-        Ok(Storage { store, vault: Vault::open(&folder.join("secrets"), sources)?, shown })
+        Ok(Storage { store, vault: Vault::open(&folder.join("secrets"), sources)?, location })
     }
 
     /// A shared home that may not have been begun.
@@ -90,7 +90,7 @@ impl Opening {
     /// Where the secrets are missing.
     pub fn within(self, shared: &Shared, keys: Keys) -> Result<Storage, WireError> {
         let vault = shared.vault(keys, self.sources()?);
-        Ok(Storage { store: shared.store(self.options), vault, shown: shared.shown().to_owned() })
+        Ok(Storage { store: shared.store(self.options), vault, location: shared.location().to_owned() })
     }
 
     /// The shared home with the operators' keys; none where the state is a folder. Asks nobody yet.

@@ -218,7 +218,7 @@ impl Catalogue {
     }
 
     /// A file's name as it can be opened.
-    pub(crate) fn shown(&self, file: &str) -> String {
+    pub(crate) fn display_path(&self, file: &str) -> String {
         match &self.directory {
             Some(directory) => directory.join(file).to_string_lossy().into_owned(),
             None => file.to_owned(),

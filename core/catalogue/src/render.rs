@@ -36,7 +36,7 @@ impl Catalogue {
         for (phase_order, phase) in self.declaration().phases.iter().enumerate() {
             let before = collected.objects.len();
             for file in &phase.files {
-                let shown = self.shown(&file.path);
+                let shown = self.display_path(&file.path);
                 let text = self.text(&file.path);
                 let rendered = if phase.is_template(file) {
                     template::render(&environment, &shown, text, &values)

@@ -9,7 +9,7 @@ use honey_ports::cluster::Eviction;
 use honey_reach::wait::pause;
 use serde_json::Value;
 
-use super::pods::{shown, uid};
+use super::pods::{display_name, uid};
 use crate::node::Api;
 
 /// The pauses between two looks.
@@ -22,8 +22,8 @@ const LONGEST: Duration = Duration::from_secs(5);
 
 /// What is evicted from where.
 pub struct Evicting<'a> {
-    /// As the operator calls it.
-    pub shown: &'a str,
+    /// The node, as the operator calls it.
+    pub node: &'a str,
     /// Whether it answers: pods of one that does not end when it is back or removed.
     pub answers: bool,
     /// How long it may take.
@@ -51,18 +51,18 @@ pub async fn evict(
         let mut ending: Vec<String> = Vec::new();
         for pod in &wanted(&pods) {
             if pod["metadata"].get("deletionTimestamp").is_some() {
-                asked.entry(uid(pod).to_owned()).or_insert_with(|| shown(pod));
-                ending.push(shown(pod));
+                asked.entry(uid(pod).to_owned()).or_insert_with(|| display_name(pod));
+                ending.push(display_name(pod));
                 continue;
             }
             match api.cluster.evict(api.context, pod).await? {
                 Eviction::Begun => {
                     pauses = PAUSES.build();
-                    asked.insert(uid(pod).to_owned(), shown(pod));
-                    ending.push(shown(pod));
+                    asked.insert(uid(pod).to_owned(), display_name(pod));
+                    ending.push(display_name(pod));
                 }
                 Eviction::Gone => {}
-                Eviction::Blocked { why } => blocked.push(format!("{}: {why}", shown(pod))),
+                Eviction::Blocked { why } => blocked.push(format!("{}: {why}", display_name(pod))),
             }
         }
         if blocked.is_empty() && (ending.is_empty() || !asked_for.answers) {
@@ -92,6 +92,6 @@ fn late(asked_for: &Evicting<'_>, blocked: &[String], ending: &[String]) -> Faul
         format!("{}{tail}", pods.iter().take(5).cloned().collect::<Vec<_>>().join("; "))
     };
     let why = if blocked.is_empty() { format!("still ending: {}", list(ending)) } else { list(blocked) };
-    let text = format!("{} still has pods after {} s: {why}", asked_for.shown, asked_for.limit.as_secs());
+    let text = format!("{} still has pods after {} s: {why}", asked_for.node, asked_for.limit.as_secs());
     Fault::new(FaultClass::Timeout, codes::PODS_STAY_ON_NODE, text).with_help(help)
 }

@@ -13,7 +13,7 @@ use honey_reach::wait::Waiting;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::pods::shown;
+use super::pods::display_name;
 use crate::{
     ending::{is_ending, left, time_to_end},
     node::Api,
@@ -36,7 +36,7 @@ pub struct Frozen {
 
 impl Frozen {
     /// The workload as it is shown to people: `Deployment/worker`.
-    pub fn shown(&self) -> String {
+    pub fn display_name(&self) -> String {
         honey_model::text::visible(&format!("{}/{}", self.name.kind, self.name.name), 200)
     }
 }
@@ -49,7 +49,7 @@ pub async fn workloads(state: &State, api: Api<'_>, pods: &[Value]) -> Result<Ve
     let mut found: Vec<Frozen> = Vec::new();
     for pod in pods {
         let name = workload_of(pod).ok_or_else(|| {
-            let text = format!("the singleton {} belongs to no Deployment or StatefulSet", shown(pod));
+            let text = format!("the singleton {} belongs to no Deployment or StatefulSet", display_name(pod));
             Fault::new(FaultClass::Unsupported, codes::SINGLETON_NOT_MOVABLE, text)
                 .with_help("stop it by hand, wait until it is gone, and run this again")
         })?;
@@ -101,7 +101,7 @@ pub async fn stop(api: Api<'_>, frozen: &[Frozen], wait: bool) -> Result<(), Fau
 /// Waits until no pod of it is left: zero wanted is not zero running. Where somebody starts it meanwhile, it is
 /// stopped again: otherwise its end would never come.
 async fn gone(api: Api<'_>, one: &Frozen) -> Result<(), Fault> {
-    let what = format!("the singleton {}", one.shown());
+    let what = format!("the singleton {}", one.display_name());
     let mut waiting = None;
     loop {
         let pods = left(api.cluster, api.context, &one.name).await?;
@@ -110,7 +110,7 @@ async fn gone(api: Api<'_>, one: &Frozen) -> Result<(), Fault> {
             singleton::stop(api.context, api.cluster, &one.name, one.epoch).await?;
         }
         let waiting = waiting.get_or_insert_with(|| Waiting::new(api.context, time_to_end(&pods), &what));
-        waiting.more(&format!("the end of {}", shown(pod))).await?;
+        waiting.more(&format!("the end of {}", display_name(pod))).await?;
     }
 }
 
@@ -133,7 +133,8 @@ pub async fn start(
         // Asked for each, as late as can be.
         let active = store.load().await?.map_or(Active::Nobody, |state| state.active);
         if !active.may_run_singletons(instance) {
-            let message = format!("{} stays stopped: `{instance}` is not the active instance", one.shown());
+            let message =
+                format!("{} stays stopped: `{instance}` is not the active instance", one.display_name());
             api.context.progress.tell(Event::Notice { message });
             continue;
         }
@@ -145,7 +146,7 @@ pub async fn start(
         match api.cluster.wait_ready(api.context, &one.name, READY_LIMIT).await {
             Ok(()) => {}
             Err(fault) if fault.class == FaultClass::Canceled => return Err(fault),
-            Err(fault) => waiting.push(format!("{}: {fault}", one.shown())),
+            Err(fault) => waiting.push(format!("{}: {fault}", one.display_name())),
         }
     }
     Ok(waiting)

@@ -31,7 +31,7 @@ pub struct Sorted {
 }
 
 /// `namespace/name`, safe to show.
-pub fn shown(pod: &Value) -> String {
+pub fn display_name(pod: &Value) -> String {
     let text = |field: &str| pod["metadata"][field].as_str().unwrap_or("?");
     honey_model::text::visible(&format!("{}/{}", text("namespace"), text("name")), 300)
 }
@@ -69,10 +69,10 @@ pub fn sort(pods: &[Value], node: &str, consent: Consent) -> Sorted {
         let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
         let scratch = volumes.filter(|volume| volume.get("emptyDir").is_some()).count() > 0;
         if scratch && !has_ended(pod) && !consent.delete_emptydir_data {
-            sorted.refused.push(format!("{} has data in an emptyDir volume", shown(pod)));
+            sorted.refused.push(format!("{} has data in an emptyDir volume", display_name(pod)));
         }
         if controller(pod).is_none() && !has_ended(pod) && !consent.delete_unmanaged {
-            sorted.refused.push(format!("{} belongs to nothing that would make it again", shown(pod)));
+            sorted.refused.push(format!("{} belongs to nothing that would make it again", display_name(pod)));
         }
         sorted.evict.push(pod.clone());
     }

@@ -35,7 +35,7 @@ impl Merged {
         };
         let mut figment = Figment::new();
         for layer in layers {
-            figment = figment.merge(Once::of(layer));
+            figment = figment.merge(LayerProvider::of(layer));
         }
         let entries =
             figment.data().ok().and_then(|mut data| data.remove(&Profile::Default)).unwrap_or_default();
@@ -108,18 +108,18 @@ fn name_layers(value: &Value, figment: &Figment, names: &mut BTreeMap<Tag, Strin
 }
 
 /// A layer that hands its values over; figment asks for them once.
-struct Once {
+struct LayerProvider {
     name: String,
     entries: Mutex<Dict>,
 }
 
-impl Once {
+impl LayerProvider {
     fn of(layer: Layer) -> Self {
         Self { name: layer.name, entries: Mutex::new(layer.entries) }
     }
 }
 
-impl figment::Provider for Once {
+impl figment::Provider for LayerProvider {
     fn metadata(&self) -> figment::Metadata {
         figment::Metadata::named(self.name.clone())
     }

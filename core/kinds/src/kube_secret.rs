@@ -22,7 +22,7 @@ use serde_json::{Map, Value, json};
 use super::{
     Kind,
     kube_object::{
-        TAKES_OVER, applied_ownership, found_ownership, going, in_the_way, refuse_invalid, shown_owners,
+        TAKES_OVER, applied_ownership, found_ownership, going, in_the_way, planned_owners, refuse_invalid,
     },
     locator, typed,
 };
@@ -126,7 +126,7 @@ impl Kind for KubeSecret {
             _ => None,
         };
         let object = self.object(&desired).await?;
-        let applied = cluster.apply_taking_over(context, &object, None, &shown_owners(request)).await?;
+        let applied = cluster.apply_taking_over(context, &object, None, &planned_owners(request)).await?;
         self.remove_surplus(context, cluster.as_ref(), &desired, &applied).await?;
         let ownership = applied_ownership(request.action, before.as_ref());
         Ok(Some(found(&desired, request.desired.cloned().unwrap_or(Value::Null), ownership)))

@@ -56,7 +56,7 @@ pub(super) fn found(fence: Option<&StartFence>, facts: &Facts) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use honey_lowering::{Says, Wording, spec::StartFence};
+    use honey_lowering::{FenceStatus, Wording, spec::StartFence};
     use honey_model::Digest;
     use honey_ports::host::{Content, Facts, Step};
     use serde_json::{Value, json};
@@ -77,7 +77,7 @@ mod tests {
     fn a_machine_knows_what_the_name_says_as_its_zone_has_it() {
         let fence = StartFence { name: "honey-start.a.shop.example.com".into(), instance: "a".into() };
         let program = &files(Some(&fence))[0].2;
-        for says in [Says::MayStart, Says::Fenced] {
+        for says in [FenceStatus::MayStart, FenceStatus::Fenced] {
             assert!(program.contains(&format!("printf {} |", Wording::Text.value(says))));
             let address: std::net::Ipv4Addr = Wording::Address.value(says).parse().unwrap();
             assert!(program.contains(&format!("*0004{:08x}*", u32::from(address))));

@@ -46,8 +46,8 @@ pub(crate) fn name_of(object: &Value) -> Result<ObjectName, Fault> {
 /// `Deployment honeydue/api` for messages.
 pub(crate) fn show(name: &ObjectName) -> String {
     match &name.namespace {
-        Some(namespace) => fault::shown(&format!("{} {namespace}/{}", name.kind, name.name)),
-        None => fault::shown(&format!("{} {}", name.kind, name.name)),
+        Some(namespace) => fault::printable(&format!("{} {namespace}/{}", name.kind, name.name)),
+        None => fault::printable(&format!("{} {}", name.kind, name.name)),
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
 impl Cluster for KubeCluster {
     async fn version(&self, context: &CallContext) -> Result<String, Fault> {
         let answer = self.access.json(context, &Call::get("cannot reach the cluster", "/version")).await?;
-        Ok(fault::shown(answer["gitVersion"].as_str().unwrap_or_default()))
+        Ok(fault::printable(answer["gitVersion"].as_str().unwrap_or_default()))
     }
 
     async fn etcd_health(&self, context: &CallContext) -> Result<(), Fault> {

@@ -18,7 +18,7 @@ use crate::{
     access::{Access, Endpoint},
     client,
     cluster::KubeCluster,
-    fault::{self, shown},
+    fault::{self, printable},
 };
 
 /// The extension in which honey's own kubeconfig lists every server of the cluster.
@@ -65,11 +65,11 @@ async fn connect(kubeconfig: &Secret) -> Result<KubeCluster, Fault> {
     let listed = listed_servers(&parsed);
     let base = Config::from_custom_kubeconfig(parsed, &KubeConfigOptions::default())
         .await
-        .map_err(|error| unusable(shown(&error.to_string())))?;
+        .map_err(|error| unusable(printable(&error.to_string())))?;
     let mut servers = vec![base.cluster_url.clone()];
     for server in listed {
         let url: http::Uri =
-            server.parse().map_err(|_| unusable(format!("{} is not a URL", shown(&server))))?;
+            server.parse().map_err(|_| unusable(format!("{} is not a URL", printable(&server))))?;
         if !servers.contains(&url) && servers.len() < MOST_SERVERS {
             servers.push(url);
         }
@@ -77,7 +77,7 @@ async fn connect(kubeconfig: &Secret) -> Result<KubeCluster, Fault> {
     let mut endpoints = Vec::with_capacity(servers.len());
     for url in servers {
         if url.scheme_str() != Some("https") {
-            return Err(unusable(format!("server {} is not https", shown(&url.to_string()))));
+            return Err(unusable(format!("server {} is not https", printable(&url.to_string()))));
         }
         let mut config = base.clone();
         let name = url.authority().map(ToString::to_string).unwrap_or_default();

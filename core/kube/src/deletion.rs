@@ -79,10 +79,10 @@ fn in_use(claim: &ObjectName, pods: &[Value]) -> Option<Fault> {
     let works = |pod: &&Value| !has_ended(pod);
     let (working, ended): (Vec<&Value>, Vec<&Value>) = users(pods, &claim.name).into_iter().partition(works);
     let names = |pods: &[&Value]| {
-        let names = pods.iter().filter_map(|pod| pod["metadata"]["name"].as_str().map(fault::shown));
+        let names = pods.iter().filter_map(|pod| pod["metadata"]["name"].as_str().map(fault::printable));
         listed(&names.collect::<Vec<String>>(), 4)
     };
-    let namespace = fault::shown(claim.namespace.as_deref().unwrap_or("default"));
+    let namespace = fault::printable(claim.namespace.as_deref().unwrap_or("default"));
     let (text, help) = match (working.is_empty(), ended.is_empty()) {
         (true, true) => return None,
         (true, false) => (

@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 
 use crate::{
     access::{Access, Call},
-    fault::{self, shown},
+    fault::{self, printable},
 };
 
 /// Where a kind stands in the API.
@@ -66,7 +66,7 @@ impl Discovery {
             Some((group, version)) => format!("/apis/{}/{}", segment(group), segment(version)),
             None => format!("/api/{}", segment(api_version)),
         };
-        let what = format!("cannot learn what {} holds", shown(api_version));
+        let what = format!("cannot learn what {} holds", printable(api_version));
         let Some(listed) = access.found(context, &Call::get(what, &root)).await? else {
             versions.remove(api_version);
             return Ok(None);
@@ -89,8 +89,10 @@ impl Discovery {
         let Some((group, _)) = api_version.split_once('/').filter(|_| place.is_none()) else {
             return Ok(place);
         };
-        let (what, path) =
-            (format!("cannot learn the versions of {}", shown(group)), format!("/apis/{}", segment(group)));
+        let (what, path) = (
+            format!("cannot learn the versions of {}", printable(group)),
+            format!("/apis/{}", segment(group)),
+        );
         let listed = access.found(context, &Call::get(what, &path)).await?.unwrap_or_default();
         for version in listed["versions"].as_array().into_iter().flatten() {
             let version = version["groupVersion"].as_str().unwrap_or_default();
@@ -113,7 +115,7 @@ impl Discovery {
             Fault::new(
                 FaultClass::NotFound,
                 fault::UNKNOWN_KIND,
-                format!("the cluster knows no kind {} of {}", shown(kind), shown(api_version)),
+                format!("the cluster knows no kind {} of {}", printable(kind), printable(api_version)),
             )
             .with_help("apply the definition (CustomResourceDefinition) of this kind first")
         })

@@ -47,8 +47,8 @@ impl<'a> PodIdentity<'a> {
         format!("/api/v1/namespaces/{}/pods/{}", segment(self.namespace), segment(self.name))
     }
 
-    fn shown(&self) -> String {
-        format!("pod {}/{}", fault::shown(self.namespace), fault::shown(self.name))
+    fn display_name(&self) -> String {
+        format!("pod {}/{}", fault::printable(self.namespace), fault::printable(self.name))
     }
 }
 
@@ -61,13 +61,13 @@ pub(crate) async fn evict(access: &Access, context: &CallContext, pod: &Value) -
         "deleteOptions": {"preconditions": {"uid": seen.uid}},
     });
     let path = format!("{}/eviction", seen.path());
-    let what = format!("cannot evict {}", seen.shown());
+    let what = format!("cannot evict {}", seen.display_name());
     let mut call = Call::send(what, Method::POST, &path, "application/json", &body);
     call.again_after_429 = false;
     match access.json(context, &call).await {
         Ok(_) => Ok(Eviction::Begun),
         Err(refusal) if has_several_budgets(&refusal) => {
-            let text = format!("{} stays: several disruption budgets cover it", seen.shown());
+            let text = format!("{} stays: several disruption budgets cover it", seen.display_name());
             Err(Fault::new(FaultClass::Conflict, codes::PODS_STAY_ON_NODE, text).with_help(
                 "Kubernetes evicts no such pod: leave it one budget (`honey kubectl get pdb -A`), and run this again",
             ))
@@ -117,7 +117,7 @@ async fn say_ended(access: &Access, context: &CallContext, pod: &Value) -> Resul
     let seen = PodIdentity::of(pod)?;
     let patch = json!({"metadata": {"uid": seen.uid, "annotations": {(ENDED): "true"}}});
     let path = seen.path();
-    let what = format!("cannot mark {} as ended", seen.shown());
+    let what = format!("cannot mark {} as ended", seen.display_name());
     let call = Call::send(what, Method::PATCH, &path, "application/merge-patch+json", &patch);
     match access.json(context, &call).await {
         Err(refusal) if !matches!(refusal.status(), Some(404 | 409)) => Err(refusal.fault),
@@ -140,7 +140,7 @@ pub(crate) async fn delete(
         options["gracePeriodSeconds"] = json!(seconds);
     }
     let path = seen.path();
-    let what = format!("cannot remove {}", seen.shown());
+    let what = format!("cannot remove {}", seen.display_name());
     let call = Call::send(what, Method::DELETE, &path, "application/json", &options);
     match access.json(context, &call).await {
         Ok(_) => Ok(()),

@@ -66,7 +66,7 @@ const DISK_FULL_HELP: &str = "`honey ssh NODE -- df -h` shows which disk is full
 const SHOWN: usize = 600;
 
 /// A remote text, bounded and escaped.
-pub(crate) fn shown(text: &str) -> String {
+pub(crate) fn printable(text: &str) -> String {
     visible(text, SHOWN)
 }
 
@@ -77,13 +77,13 @@ pub(crate) fn from_kube(what: &str, error: &kube::Error) -> Fault {
         kube::Error::SerdeError(error) => Fault::new(
             FaultClass::Malformed,
             MALFORMED,
-            format!("{what}: the API's answer cannot be read: {}", shown(&error.to_string())),
+            format!("{what}: the API's answer cannot be read: {}", printable(&error.to_string())),
         ),
-        kube::Error::Auth(error) => unauthorized(&format!("{what}: {}", shown(&error.to_string()))),
+        kube::Error::Auth(error) => unauthorized(&format!("{what}: {}", printable(&error.to_string()))),
         kube::Error::RustlsTls(error) => Fault::new(
             FaultClass::Invalid,
             KUBECONFIG,
-            format!("{what}: the kubeconfig's certificates cannot be used: {}", shown(&chain(error))),
+            format!("{what}: the kubeconfig's certificates cannot be used: {}", printable(&chain(error))),
         )
         .with_help("fetch the kubeconfig from the cluster again: `honey apply` does it"),
         other => from_transport(what, other),
@@ -119,13 +119,13 @@ fn from_transport(what: &str, error: &kube::Error) -> Fault {
     let text = chain(error);
     let certificate = ["certificate", "UnknownIssuer", "BadSignature", "NotValidForName", "HandshakeFailure"];
     if certificate.iter().any(|word| text.contains(word)) {
-        return Fault::new(FaultClass::Auth, TLS, format!("{what}: the server's certificate is not the cluster's: {}", shown(&text)))
+        return Fault::new(FaultClass::Auth, TLS, format!("{what}: the server's certificate is not the cluster's: {}", printable(&text)))
             .with_help("if the cluster was rebuilt, fetch its kubeconfig again (`honey apply`); otherwise something else answers at this address");
     }
     Fault::new(
         FaultClass::Transient,
         UNREACHABLE,
-        format!("{what}: the Kubernetes API does not answer: {}", shown(&text)),
+        format!("{what}: the Kubernetes API does not answer: {}", printable(&text)),
     )
     .with_help("check that the servers run and that port 6443 is open to this machine")
 }
@@ -217,7 +217,7 @@ fn from_status(what: &str, status: &Status) -> Fault {
         .as_ref()
         .filter(|details| details.retry_after_seconds > 0)
         .map(|details| Duration::from_secs(u64::from(details.retry_after_seconds)));
-    let (code, message) = (shown(&status.reason), shown(&status.message));
+    let (code, message) = (printable(&status.reason), printable(&status.message));
     fault.vendor = Some(VendorError { status: status.code, code, message, request_id: None });
     fault
 }
@@ -272,7 +272,7 @@ fn by_code(what: &str, status: &Status) -> Fault {
             Fault::new(
                 FaultClass::Conflict,
                 IMMUTABLE,
-                format!("{what}: {} cannot change", shown(&fields.join(", "))),
+                format!("{what}: {} cannot change", printable(&fields.join(", "))),
             )
             .with_help("`honey plan` shows the object as a replacement: deleted and made again")
         }

@@ -10,7 +10,7 @@ use crate::{
     FIELD_MANAGER,
     access::{Access, Call},
     discovery::segment,
-    fault::shown,
+    fault::printable,
 };
 
 /// Whose the labels of nodes are that honey sets.
@@ -69,7 +69,7 @@ pub(crate) async fn label(
         .map(|(key, value)| (key.clone(), value.as_ref().map_or(Value::Null, |text| json!(text))))
         .collect();
     let path = format!("/api/v1/nodes/{}?fieldManager={LABELS}", segment(node));
-    let what = format!("cannot label node {}", shown(node));
+    let what = format!("cannot label node {}", printable(node));
     let body = json!({"metadata": {"labels": changes}});
     access.json(context, &Call::merge(what, &path, &body)).await?;
     Ok(())
@@ -84,7 +84,7 @@ pub(crate) async fn cordon(
 ) -> Result<(), Fault> {
     let path = format!("/api/v1/nodes/{}?fieldManager={FIELD_MANAGER}-nodes", segment(node));
     let verb = if cordoned { "close" } else { "open" };
-    let what = format!("cannot {verb} node {} for new pods", shown(node));
+    let what = format!("cannot {verb} node {} for new pods", printable(node));
     let body = json!({"spec": {"unschedulable": cordoned.then_some(true)}});
     access.json(context, &Call::merge(what, &path, &body)).await?;
     Ok(())

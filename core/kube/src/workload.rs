@@ -187,7 +187,7 @@ pub(crate) async fn list(
         if !token.is_empty() {
             full.push_str(&format!("&continue={}", segment(&token)));
         }
-        let call = Call::get(format!("cannot list {}", fault::shown(path)), &full);
+        let call = Call::get(format!("cannot list {}", fault::printable(path)), &full);
         let mut page = access.json(context, &call).await?;
         let (api_version, kind) = (page["apiVersion"].clone(), page["kind"].as_str().unwrap_or_default());
         let kind = kind.strip_suffix("List").unwrap_or(kind).to_owned();

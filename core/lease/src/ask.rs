@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use honey_lease::{Question, Says, Wording};
+use honey_lease::{FenceStatus, Question, Wording};
 use nix::time::ClockId;
 
 /// How long a server may take.
@@ -26,7 +26,7 @@ pub(crate) fn again_and_again(
     name: &str,
     every: Duration,
     listens: &AtomicBool,
-    heard: impl Fn(Duration, Says),
+    heard: impl Fn(Duration, FenceStatus),
 ) {
     while listens.load(Ordering::Relaxed) {
         let answer = servers().into_iter().find_map(|server| {
@@ -49,11 +49,11 @@ fn servers() -> Vec<SocketAddr> {
 }
 
 /// By the records of any type: a filter on the way may keep those of another one back.
-fn query_server(server: SocketAddr, name: &str) -> Option<Says> {
+fn query_server(server: SocketAddr, name: &str) -> Option<FenceStatus> {
     Wording::ALL.into_iter().filter_map(|wording| one(server, name, wording).ok().flatten()).max()
 }
 
-fn one(server: SocketAddr, name: &str, wording: Wording) -> io::Result<Option<Says>> {
+fn one(server: SocketAddr, name: &str, wording: Wording) -> io::Result<Option<FenceStatus>> {
     let mut random = [0; 10];
     File::open("/dev/urandom")?.read_exact(&mut random)?;
     let question = Question::new(name, wording, random);

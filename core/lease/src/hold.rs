@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use honey_lease::{Lease, Order, Says, Terms};
+use honey_lease::{FenceStatus, Lease, Order, Terms};
 use nix::{
     errno::Errno,
     sys::{
@@ -51,7 +51,7 @@ const HANDED_ON: [Signal; 7] = [
 
 enum Event {
     /// An answer, and when its question was sent.
-    Heard(Duration, Says),
+    Heard(Duration, FenceStatus),
     Signalled(Signal),
     /// The command ended with this code.
     Ended(u8),
@@ -107,7 +107,7 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
                 last = Some(says);
                 lease.hear(asked, says);
                 // The answers of a short lease leave no tick without an event.
-                if says == Says::Fenced && lease.listens() {
+                if says == FenceStatus::Fenced && lease.listens() {
                     log.say(why_not(last));
                 }
             }
@@ -182,9 +182,11 @@ fn code_of(signal: Signal) -> u8 {
     u8::try_from(signal as i32).map_or(1, |signal| 128 + signal)
 }
 
-fn why_not(last: Option<Says>) -> &'static str {
+fn why_not(last: Option<FenceStatus>) -> &'static str {
     match last {
-        Some(Says::Fenced) => "not run here: a failover abandoned this cluster, and another one runs it",
+        Some(FenceStatus::Fenced) => {
+            "not run here: a failover abandoned this cluster, and another one runs it"
+        }
         _ => "not run here: no DNS server says that this cluster may",
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::says::Says;
+use crate::fence_status::FenceStatus;
 
 /// What has to be done with the command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,10 +53,10 @@ impl Lease {
     }
 
     /// Takes an answer. It counts from when its question was `asked`: it may have been on its way for long.
-    pub fn hear(&mut self, asked: Duration, says: Says) {
+    pub fn hear(&mut self, asked: Duration, says: FenceStatus) {
         self.until = match says {
-            Says::MayStart => self.until.max(asked + self.length),
-            Says::Fenced => self.until.min(asked + self.length / 4),
+            FenceStatus::MayStart => self.until.max(asked + self.length),
+            FenceStatus::Fenced => self.until.min(asked + self.length / 4),
         };
     }
 
@@ -80,7 +80,7 @@ impl Lease {
 mod tests {
     use std::time::Duration;
 
-    use super::{Lease, Order, Says};
+    use super::{FenceStatus, Lease, Order};
 
     fn at(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -90,7 +90,7 @@ mod tests {
     fn started() -> Lease {
         let mut lease = Lease::new(at(40));
         assert_eq!(lease.due(at(99)), None, "nobody has said anything");
-        lease.hear(at(100), Says::MayStart);
+        lease.hear(at(100), FenceStatus::MayStart);
         assert_eq!((lease.due(at(100)), lease.due(at(100))), (Some(Order::Start), None));
         lease
     }
@@ -98,10 +98,10 @@ mod tests {
     #[test]
     fn silence_ends_the_command_within_the_lease() {
         let mut lease = started();
-        lease.hear(at(105), Says::MayStart);
+        lease.hear(at(105), FenceStatus::MayStart);
         assert_eq!(lease.due(at(134)), None);
         assert_eq!((lease.due(at(135)), lease.due(at(135))), (Some(Order::End), None));
-        lease.hear(at(136), Says::MayStart);
+        lease.hear(at(136), FenceStatus::MayStart);
         assert_eq!((lease.due(at(144)), lease.due(at(145))), (None, Some(Order::Kill)), "it had its chance");
         let mut frozen = started();
         assert_eq!((frozen.due(at(900)), frozen.due(at(900))), (Some(Order::End), Some(Order::Kill)));
@@ -110,10 +110,10 @@ mod tests {
     #[test]
     fn a_takeover_ends_it_at_once_and_keeps_the_next_one_from_starting() {
         let mut lease = started();
-        lease.hear(at(110), Says::Fenced);
+        lease.hear(at(110), FenceStatus::Fenced);
         assert_eq!((lease.due(at(110)), lease.due(at(120))), (Some(Order::End), Some(Order::Kill)));
         let mut next = Lease::new(at(40));
-        next.hear(at(121), Says::Fenced);
+        next.hear(at(121), FenceStatus::Fenced);
         assert_eq!(next.due(at(121)), None);
     }
 
@@ -121,13 +121,13 @@ mod tests {
     fn a_start_fence_waits_for_a_yes_and_ends_nothing() {
         let mut fence = Lease::for_start(at(40));
         assert_eq!(fence.due(at(900)), None, "silence is no yes");
-        fence.hear(at(900), Says::Fenced);
+        fence.hear(at(900), FenceStatus::Fenced);
         assert_eq!(fence.due(at(900)), None);
-        fence.hear(at(901), Says::MayStart);
+        fence.hear(at(901), FenceStatus::MayStart);
         assert_eq!((fence.due(at(990)), fence.listens()), (None, true), "it was long on its way");
-        fence.hear(at(991), Says::MayStart);
+        fence.hear(at(991), FenceStatus::MayStart);
         assert_eq!((fence.due(at(991)), fence.listens()), (Some(Order::Start), false));
-        fence.hear(at(992), Says::Fenced);
+        fence.hear(at(992), FenceStatus::Fenced);
         assert_eq!((fence.due(at(992)), fence.due(at(9000))), (None, None));
         assert!(started().listens(), "a lease goes on asking");
     }
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn an_answer_that_was_long_on_its_way_is_an_old_one() {
         let mut lease = Lease::new(at(40));
-        lease.hear(at(100), Says::MayStart);
+        lease.hear(at(100), FenceStatus::MayStart);
         assert_eq!(lease.due(at(130)), None);
     }
 }

@@ -21,16 +21,16 @@
 //! | `main`, `hold`, `ask` | the program: processes and signals, sockets |
 //! | `copy` | the program brings itself from its image into a volume |
 
+mod fence_status;
 mod lease;
 mod question;
-mod says;
 mod terms;
 
 use std::time::Duration;
 
+pub use fence_status::{FENCED, FenceStatus, MAY_START, Wording};
 pub use lease::{Lease, Order};
 pub use question::Question;
-pub use says::{FENCED, MAY_START, Says, Wording};
 pub use terms::{COPY, FILE, FOLDER, PROGRAM, STARTED, Terms};
 
 /// The program's version: honey's, and a number that grows whenever pods call it in a new way. A cluster gets the program

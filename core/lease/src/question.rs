@@ -1,6 +1,6 @@
 //! One question to a DNS server, and what its answer says. Pure.
 
-use crate::says::{Says, Wording};
+use crate::fence_status::{FenceStatus, Wording};
 
 /// Length of a packet's header.
 const HEADER: usize = 12;
@@ -37,7 +37,7 @@ impl Question {
 
     /// What a packet says; none where it is no answer to this question, or the name has neither value: a filter on the
     /// way may have emptied it.
-    pub fn read(&self, packet: &[u8]) -> Option<Says> {
+    pub fn read(&self, packet: &[u8]) -> Option<FenceStatus> {
         let (header, rest) = packet.split_at_checked(HEADER)?;
         let (own, question) = self.packet.split_at_checked(HEADER)?;
         let (echo, answers) = rest.split_at_checked(question.len())?;
@@ -46,17 +46,17 @@ impl Question {
         if !is_answer || !echo.eq_ignore_ascii_case(question) {
             return None;
         }
-        let is_answered = |says: &Says| {
+        let is_answered = |says: &FenceStatus| {
             let data = self.wording.data(*says);
             answers.windows(data.len()).any(|bytes| bytes == data)
         };
-        [Says::Fenced, Says::MayStart].into_iter().find(is_answered)
+        [FenceStatus::Fenced, FenceStatus::MayStart].into_iter().find(is_answered)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Question, Says, Wording};
+    use super::{FenceStatus, Question, Wording};
 
     const RANDOM: [u8; 10] = [7, 8, 0, 0, 0, 0, 0, 0, 0, 0xab];
 
@@ -79,8 +79,8 @@ mod tests {
         let question = Question::new("honey-start.north.shop.example", Wording::Address, RANDOM);
         assert!(question.packet()[12..].starts_with(b"\x1000000000000000ab\x0bhoney-start\x05north"));
         let says = |packet: &[u8]| question.read(packet);
-        assert_eq!(says(&answer(&question, 0, [192, 0, 2, 2])), Some(Says::MayStart));
-        assert_eq!(says(&answer(&question, 0, [192, 0, 2, 1])), Some(Says::Fenced));
+        assert_eq!(says(&answer(&question, 0, [192, 0, 2, 2])), Some(FenceStatus::MayStart));
+        assert_eq!(says(&answer(&question, 0, [192, 0, 2, 1])), Some(FenceStatus::Fenced));
         assert_eq!(says(&answer(&question, 0, [203, 0, 113, 9])), None, "somebody else's address");
         assert_eq!(says(&answer(&question, 3, [192, 0, 2, 2])), None, "there is no such name");
         assert_eq!(says(question.packet()), None, "a question");
@@ -100,8 +100,8 @@ mod tests {
         assert_eq!(address.read(&emptied), None);
         assert!(text.packet().ends_with(&[0, 0, 16, 0, 1]));
         let says = |value: &[u8]| text.read(&answer_with(&text, 0, 16, value));
-        assert_eq!(says(b"\x0choney=fenced"), Some(Says::Fenced));
-        assert_eq!(says(b"\x0fhoney=may-start"), Some(Says::MayStart));
+        assert_eq!(says(b"\x0choney=fenced"), Some(FenceStatus::Fenced));
+        assert_eq!(says(b"\x0fhoney=may-start"), Some(FenceStatus::MayStart));
         assert_eq!(says(b"\x05other"), None);
     }
 }

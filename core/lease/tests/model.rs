@@ -4,7 +4,7 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use honey_lease::{Lease, Order, Says};
+use honey_lease::{FenceStatus, Lease, Order};
 
 /// Seconds.
 const LENGTH: u64 = 8;
@@ -26,7 +26,7 @@ enum Counts {
 enum Question {
     None,
     Asked { at: u64 },
-    Answered { at: u64, says: Says },
+    Answered { at: u64, says: FenceStatus },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -66,10 +66,10 @@ impl World {
             Question::Asked { at } => {
                 all.push(with(Question::None));
                 if self.now < CHANGED + LAG {
-                    all.push(with(Question::Answered { at, says: Says::MayStart }));
+                    all.push(with(Question::Answered { at, says: FenceStatus::MayStart }));
                 }
                 if self.now >= CHANGED {
-                    all.push(with(Question::Answered { at, says: Says::Fenced }));
+                    all.push(with(Question::Answered { at, says: FenceStatus::Fenced }));
                 }
             }
             Question::Answered { at, says } => {

@@ -38,7 +38,7 @@ use serde_json::json;
 pub use cluster::{cluster_label, kubeconfig_address, kubeconfig_secret};
 pub use dns::full_name;
 pub use guard::{guard_address, guard_addresses};
-pub use honey_lease::{FENCED, MAY_START, Says, Wording};
+pub use honey_lease::{FENCED, FenceStatus, MAY_START, Wording};
 pub use lowering::Input;
 pub use node::{Node, nodes};
 pub use notifier::notifier_addresses;

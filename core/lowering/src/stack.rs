@@ -122,7 +122,7 @@ impl Lowering<'_> {
             let secrets = secrets.filter_map(|(name, secret)| self.secret_address(stack, name, secret));
             wanted.after.extend(secrets);
             if place >= secrets_at(&stack.namespace) {
-                wanted.after.extend(self.shown_certificate(stack, &desired.object));
+                wanted.after.extend(self.served_certificate_for(stack, &desired.object));
             }
             // Pods that start with the old settings would keep them: what they use comes first.
             let namespace = desired.object["metadata"]["namespace"].as_str().unwrap_or_default();

@@ -6,7 +6,7 @@
 //! always exist, so that none remembers them as missing.
 
 use honey_config::Config;
-use honey_lease::{Says, Wording};
+use honey_lease::{FenceStatus, Wording};
 use honey_model::{Address, codes};
 use serde_json::json;
 
@@ -57,7 +57,7 @@ impl Lowering<'_> {
             self.problem(codes::MALFORMED_VALUE, text, "dns.zone");
             return Vec::new();
         }
-        let says = if self.input.fenced { Says::Fenced } else { Says::MayStart };
+        let says = if self.input.fenced { FenceStatus::Fenced } else { FenceStatus::MayStart };
         let sets = start_fence_sets(instance);
         for (address, wording) in &sets {
             let desired = RecordSet {

@@ -81,7 +81,7 @@ impl Lowering<'_> {
 
     /// That Secret, where an object has visitors see it: it is there before they look for it. The one that the object named
     /// until then goes afterwards.
-    pub(super) fn shown_certificate(&self, stack: &Stack, object: &Value) -> Option<Address> {
+    pub(super) fn served_certificate_for(&self, stack: &Stack, object: &Value) -> Option<Address> {
         let tls = self.input.config.tls.as_ref().filter(|tls| tls.edge_certificate)?;
         let is_it = |one: &Value| one["secretName"] == tls.secret.as_str();
         let shown = &object["spec"]["tls"];

@@ -71,7 +71,7 @@ pub fn meant(text: &str) -> String {
 }
 
 /// `Deployment/api containers[api].image`, safe to show.
-pub fn shown(object: &Value, place: &ImageField) -> String {
+pub fn describe(object: &Value, place: &ImageField) -> String {
     let name = object["metadata"]["name"].as_str().unwrap_or("?");
     let kind = object["kind"].as_str().unwrap_or("?");
     // Where a pod's fields stand is known to whoever reads this.
@@ -193,7 +193,7 @@ impl At {
 
 #[cfg(test)]
 mod tests {
-    use super::{meant, places, put, shown};
+    use super::{describe, meant, places, put};
     use serde_json::{Value, json};
 
     fn texts(object: &Value) -> Vec<String> {
@@ -288,7 +288,7 @@ mod tests {
         let mut object = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "api"},
             "spec": {"template": {"spec": {"containers": [{"name": "side", "image": "s"}, {"name": "api", "image": "a"}]}}}});
         let found = places(&object);
-        assert_eq!(shown(&object, &found[1]), "Deployment/api containers[api].image");
+        assert_eq!(describe(&object, &found[1]), "Deployment/api containers[api].image");
         assert_eq!(found[1].key, "spec.template.spec.containers[api].image");
         put(&mut object, &found[1], "b");
         assert_eq!(object["spec"]["template"]["spec"]["containers"][1]["image"], "b");

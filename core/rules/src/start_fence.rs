@@ -33,7 +33,7 @@ pub fn put(
 }
 
 /// Has an object do without its fence, and without the program. One with a lease stays as it is.
-pub fn take_away(object: &mut Value) {
+pub fn remove(object: &mut Value) {
     if is_wanted(object) && !lease::has_lease(object) {
         lease::take_out(object);
     }
@@ -43,7 +43,7 @@ pub fn take_away(object: &mut Value) {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{is_wanted, put, take_away};
+    use super::{is_wanted, put, remove};
     use crate::{
         image_command::remembered,
         lease::{self, ImageCommand},
@@ -73,11 +73,11 @@ mod tests {
         assert_eq!(object.pointer(COMMAND), Some(&command));
         assert!(lease::is_held(&object) && !lease::has_lease(&object));
         assert_eq!(lease::ends_within(&object), None, "no failover may wait for it");
-        take_away(&mut object);
+        remove(&mut object);
         assert_eq!(object, plain);
 
         lease::hold(&mut object, "north.example", 300, unknown).unwrap();
-        take_away(&mut object);
+        remove(&mut object);
         assert!(lease::has_lease(&object));
     }
 

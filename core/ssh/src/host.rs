@@ -95,7 +95,7 @@ impl SshHost {
     }
 
     /// How it is called in messages.
-    pub(crate) fn shown(&self) -> &str {
+    pub(crate) fn display_name(&self) -> &str {
         &self.resolved.shown
     }
 

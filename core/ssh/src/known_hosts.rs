@@ -114,7 +114,7 @@ fn make_folder_of(record: &Path) -> Result<(), Fault> {
 }
 
 /// `SHA256:…` and the type, as ssh's log names the key that a host showed.
-pub(crate) fn shown_in(log: &str) -> Option<(String, String)> {
+pub(crate) fn host_key_in(log: &str) -> Option<(String, String)> {
     let rest = log.split("Server host key: ").nth(1)?;
     let mut fields = rest.split_whitespace();
     Some((fields.next()?.to_owned(), fields.next()?.to_owned()))

@@ -212,7 +212,7 @@ pub(crate) async fn open(
             _ => fault::connecting(&resolved.shown, &both),
         });
     }
-    let shown = known_hosts::shown_in(&log);
+    let shown = known_hosts::host_key_in(&log);
     if let Some((kind, fingerprint)) = shown.as_ref().filter(|_| log.contains("Permanently added")) {
         context.progress.tell(Event::Notice {
             message: format!(

@@ -125,7 +125,7 @@ impl Ways {
         let mut server = match opened.await {
             Ok(server) => server,
             Err(error) => {
-                tracing::debug!(host = host.shown(), %error, "no way through this host");
+                tracing::debug!(host = host.display_name(), %error, "no way through this host");
                 host.drop_connection(&connection).await;
                 return Err(error);
             }

@@ -18,7 +18,7 @@ pub(crate) trait Kept: Send + Sync {
     async fn remove(&self, name: &str) -> Result<(), Fault>;
     async fn names(&self) -> Result<Vec<String>, Fault>;
     /// For people.
-    fn shown(&self) -> String;
+    fn location(&self) -> String;
 }
 
 /// Files that nobody else may read.
@@ -64,7 +64,7 @@ impl Kept for Folder {
         .await
     }
 
-    fn shown(&self) -> String {
+    fn location(&self) -> String {
         self.0.display().to_string()
     }
 }

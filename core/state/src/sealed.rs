@@ -168,7 +168,7 @@ impl Kept for Sealed {
         Ok(self.known().await?.by_name.keys().cloned().collect())
     }
 
-    fn shown(&self) -> String {
+    fn location(&self) -> String {
         format!("{}/secrets", self.shown)
     }
 }

@@ -48,7 +48,7 @@ impl Shared {
     }
 
     /// Its name for people.
-    pub fn shown(&self) -> &str {
+    pub fn location(&self) -> &str {
         &self.shown
     }
 

@@ -303,7 +303,7 @@ impl Vault {
                 "`honey plan` does".to_owned(),
             ),
             Some(Source::Command { .. } | Source::Generate(_)) | None => (
-                format!("it is not under [secrets] and not in {}", self.kept.shown()),
+                format!("it is not under [secrets] and not in {}", self.kept.location()),
                 format!("add `{name}` under [secrets], or apply what makes it first"),
             ),
         };

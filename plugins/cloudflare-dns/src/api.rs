@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
     batch::{Batch, BatchResult},
-    name::{normal_name, shown_name},
+    name::{normal_name, unicode_name},
     record::DnsRecord,
 };
 
@@ -194,7 +194,7 @@ impl Api {
     }
 
     fn zones_called(&self, name: &str) -> Result<Vec<Zone>, Fault> {
-        let params = ListZonesParams { name: Some(shown_name(name)), ..ListZonesParams::default() };
+        let params = ListZonesParams { name: Some(unicode_name(name)), ..ListZonesParams::default() };
         let mut zones: Vec<Zone> = self.call(&ListZones { params })?.0;
         zones.retain(|found| normal_name(&found.name) == name);
         Ok(zones)

@@ -11,7 +11,7 @@ pub fn normal_name(name: &str) -> String {
 }
 
 /// The name as people write it: the vendor lists zones so.
-pub(crate) fn shown_name(name: &str) -> String {
+pub(crate) fn unicode_name(name: &str) -> String {
     if name.contains("xn--") { idna::domain_to_unicode(name).0 } else { name.to_owned() }
 }
 
@@ -40,7 +40,7 @@ pub fn full_name(zone: &str, name: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{full_name, normal_name, shown_name};
+    use super::{full_name, normal_name, unicode_name};
 
     #[test]
     fn names_are_full_and_inside_the_zone() {
@@ -56,7 +56,10 @@ mod tests {
     #[test]
     fn international_names_have_one_form() {
         let zone = normal_name("Bücher.example");
-        assert_eq!((zone.as_str(), shown_name(&zone).as_str()), ("xn--bcher-kva.example", "bücher.example"));
+        assert_eq!(
+            (zone.as_str(), unicode_name(&zone).as_str()),
+            ("xn--bcher-kva.example", "bücher.example")
+        );
         assert_eq!(normal_name("XN--bcher-kva.example."), zone);
         assert_eq!(
             full_name(&zone, "müller.bücher.example").as_deref(),

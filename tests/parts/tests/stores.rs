@@ -39,7 +39,7 @@ fn sources() -> Sources {
 async fn is_shared_by_two(home: &Home) {
     let (ann, bob) = (Shared::open(home).unwrap(), Shared::open(home).unwrap());
     assert_eq!(bob.check().await.unwrap_err().code, "HNY0717");
-    assert!(ann.begin().await.unwrap(), "{} keeps what it has to", ann.shown());
+    assert!(ann.begin().await.unwrap(), "{} keeps what it has to", ann.location());
     assert!(!bob.begin().await.unwrap(), "begun once");
     let (one, other) = (ann.store(Options::new("ann@here")), bob.store(Options::new("bob@there")));
 

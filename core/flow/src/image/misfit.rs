@@ -8,7 +8,7 @@ use honey_model::{
     text::{listed, visible},
 };
 use honey_rules::{
-    images::{key, places, shown},
+    images::{describe, key, places},
     platforms::{Unfit, unfit},
 };
 use serde_json::Value;
@@ -37,7 +37,7 @@ pub(crate) fn check<'a>(
             if unfit == Unfit::Everywhere && applied.contains(&place.text) {
                 continue;
             }
-            found.entry((image, unfit)).or_default().push(shown(object, &place));
+            found.entry((image, unfit)).or_default().push(describe(object, &place));
         }
     }
     // Taints may keep pods off the machines that cannot run them.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_catalogue::RenderedObject;
 use honey_model::{Diagnostic, ImageReference, codes, text::visible};
-use honey_rules::images::{places, put, shown};
+use honey_rules::images::{describe, places, put};
 
 use super::known::Resolved;
 
@@ -42,7 +42,7 @@ pub(crate) fn check<'a>(
     let mut found = Vec::new();
     for entry in objects {
         for place in places(&entry.object) {
-            let at = || shown(&entry.object, &place);
+            let at = || describe(&entry.object, &place);
             let reference = match ImageReference::parse(&place.text) {
                 Ok(reference) => reference,
                 Err(error) => {

@@ -65,5 +65,5 @@ pub(crate) mod strict_edge;
 pub(crate) mod taken;
 pub(crate) mod taken_out;
 pub(crate) mod unknown_nodes;
-pub(crate) mod unshown_certificate;
+pub(crate) mod unserved_certificate;
 pub(crate) mod upgraded;

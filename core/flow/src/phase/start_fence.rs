@@ -5,7 +5,9 @@
 use std::time::Duration;
 
 use honey_config::Config;
-use honey_lowering::{Says, Wording, spec::HOST, start_fence_address, start_fence_name, start_fence_sets};
+use honey_lowering::{
+    FenceStatus, Wording, spec::HOST, start_fence_address, start_fence_name, start_fence_sets,
+};
 use honey_model::{Active, Address, Diagnostic, Fault, FaultClass, Record, Severity, State, codes};
 use honey_ports::{
     Event,
@@ -103,7 +105,7 @@ struct Raising {
 }
 
 async fn found(session: &Session, instance: &str) -> Result<Raising, Fault> {
-    let changes = changes(&session.state().await?, instance, Says::Fenced);
+    let changes = changes(&session.state().await?, instance, FenceStatus::Fenced);
     let Some(dns) = session.config.dns.as_ref().filter(|_| !changes.is_empty()) else {
         return Ok(Raising::default());
     };
@@ -132,7 +134,7 @@ async fn found(session: &Session, instance: &str) -> Result<Raising, Fault> {
 fn ups(state: &State, instance: &str) -> Vec<bool> {
     let is_up = |(address, wording): (Address, Wording)| {
         let record = state.resources.get(&address)?;
-        Some(record.attributes["values"] == json!([wording.value(Says::Fenced)]))
+        Some(record.attributes["values"] == json!([wording.value(FenceStatus::Fenced)]))
     };
     start_fence_sets(instance).into_iter().filter_map(is_up).collect()
 }
@@ -182,7 +184,7 @@ pub(crate) fn unfenced(state: &State) -> Vec<String> {
 /// # Errors
 /// A fault of the DNS plugin or the store; HNY0816 where somebody else changed the name.
 pub(crate) async fn lower(session: &Session, instance: &str) -> Result<(), Fault> {
-    turn(session, instance, &changes(&session.state().await?, instance, Says::MayStart)).await
+    turn(session, instance, &changes(&session.state().await?, instance, FenceStatus::MayStart)).await
 }
 
 /// Makes these changes in one transaction, and records them. Asks nobody where there are none.
@@ -228,7 +230,7 @@ pub(crate) async fn try_to_lower(session: &Session, instance: &str) {
 }
 
 /// What has each record set that is recorded say this, and no longer the other.
-fn changes(state: &State, instance: &str, says: Says) -> Vec<RecordSwap> {
+fn changes(state: &State, instance: &str, says: FenceStatus) -> Vec<RecordSwap> {
     let change = |(address, wording): (Address, Wording)| {
         Some(RecordSwap {
             name: state.resources.get(&address)?.attributes["name"].as_str()?.to_owned(),

@@ -5,7 +5,7 @@
 use std::{collections::BTreeSet, convert::Infallible, time::Duration};
 
 use futures::future::{Either, select};
-use honey_cluster_ops::pods::{removal_by_hand, shown};
+use honey_cluster_ops::pods::{display_name, removal_by_hand};
 use honey_lowering::kubeconfig_address;
 use honey_model::{Fault, FaultClass, codes, text::visible};
 use honey_ports::{
@@ -63,7 +63,7 @@ pub(crate) async fn has_ended(session: &Session, instance: &str, pod: &Value) ->
     }
     let text = format!(
         "the singleton {} may still run on node {}, which was deleted",
-        shown(pod),
+        display_name(pod),
         visible(node, 100)
     );
     Err(Fault::new(FaultClass::Conflict, codes::CONTAINERS_MAY_RUN, text).with_help(help))

@@ -6,7 +6,7 @@ use honey_lowering::spec::{SERVED_CERTIFICATE, STRICT, ZONE_SETTINGS};
 use honey_model::{Address, Desired, Diagnostic, Observed, Record, Resource, State, codes};
 use serde_json::Value;
 
-use super::unshown_certificate::shows;
+use super::unserved_certificate::shows;
 use crate::objects;
 
 /// An error where a setting under `[shared]` would change to that mode: nothing that all instances share can wait for what

@@ -52,7 +52,7 @@ pub(crate) async fn wanted(
             return Err(FlowError::refused(no_name()));
         }
         // It would wait for ever.
-        then.objects.values_mut().for_each(|one| start_fence::take_away(&mut one.object));
+        then.objects.values_mut().for_each(|one| start_fence::remove(&mut one.object));
     }
     let secrets = still_kept(session, &then).await;
     let recorded = then.objects.into_iter().filter(|(_, one)| !is_job(&one.object));

@@ -57,7 +57,7 @@ pub struct SecretKeys {
 
 /// What a plan would tell a stack.
 #[derive(Clone, Debug, Default)]
-pub struct Told {
+pub struct StackContext {
     /// What a chart's release is called.
     pub release: String,
     /// The namespace that is proposed unless the manifests name another one.
@@ -68,7 +68,7 @@ pub struct Told {
     pub parameters: BTreeMap<String, Value>,
 }
 
-impl Told {
+impl StackContext {
     /// By a new configuration of a project of this name.
     pub fn new(project: &str) -> Self {
         Self { release: project.to_owned(), namespace: project.to_owned(), ..Self::default() }
@@ -80,7 +80,7 @@ impl Told {
 /// # Errors
 /// HNY0630 to HNY0643, as a plan has them: what is no stack, cannot be read or rendered; HNY0630 for a stack with a
 /// `catalogue.toml`, which says these things itself.
-pub fn propose(source: &str, base: &Path, told: &Told) -> Result<Proposal, Vec<Diagnostic>> {
+pub fn propose(source: &str, base: &Path, told: &StackContext) -> Result<Proposal, Vec<Diagnostic>> {
     let (release, namespace) = (told.release.as_str(), told.namespace.as_str());
     if !source.starts_with("builtin:") && !path_of(base, source).exists() {
         let text = format!("there is no `{source}`");
@@ -239,7 +239,7 @@ fn pull_secrets(object: &Value) -> Vec<(String, String)> {
 mod tests {
     use std::fs;
 
-    use super::{Proposal, Told, propose};
+    use super::{Proposal, StackContext, propose};
 
     const MANIFESTS: &str = "\
 apiVersion: v1
@@ -279,7 +279,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
     fn proposal(manifests: &str) -> Proposal {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("all.yaml"), manifests).unwrap();
-        propose("all.yaml", folder.path(), &Told::new("told")).unwrap()
+        propose("all.yaml", folder.path(), &StackContext::new("told")).unwrap()
     }
 
     /// A plan refuses singletons of which two may run.
@@ -436,7 +436,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("k8s")).unwrap();
         fs::write(folder.path().join("k8s/all.yaml"), MANIFESTS).unwrap();
-        let found = propose("k8s", folder.path(), &Told::new("told")).unwrap();
+        let found = propose("k8s", folder.path(), &StackContext::new("told")).unwrap();
         assert_eq!((found.namespace.as_str(), found.release.as_deref()), ("shop", None));
         assert_eq!(found.singletons.iter().collect::<Vec<_>>(), ["celery-beat"]);
         assert_eq!(found.names, ["shop.example", "www.shop.example"]);
@@ -446,7 +446,7 @@ spec: {rules: [{host: www.shop.example}, {host: shop.example}, {host: \"*.shop.e
         assert!(found.secrets["whole"].all && found.secrets["whole"].named.is_empty());
         assert!(!found.secrets["app"].all && found.secrets["app"].named.len() == 2);
         assert_eq!(
-            propose("builtin:honeydue", folder.path(), &Told::new("x")).unwrap_err()[0].code,
+            propose("builtin:honeydue", folder.path(), &StackContext::new("x")).unwrap_err()[0].code,
             "HNY0630"
         );
     }

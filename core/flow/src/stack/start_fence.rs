@@ -83,7 +83,7 @@ pub(super) async fn put(
             }
         };
         // An image may have been about to bring the program.
-        start_fence::take_away(&mut entry.object);
+        start_fence::remove(&mut entry.object);
         let text = format!("{} gets no start fence: {}", called(entry), visible(&why, 200));
         let help =
             "after a failover, machines that are switched on and reach no DNS server start it a second time";

@@ -7,7 +7,7 @@ use honey_flow::{
     action::{apply, plan::plan, plan_options::PlanOptions},
     phase::returned::remember,
 };
-use honey_lowering::{FENCED, MAY_START, Says, Wording, start_fence_address, start_fence_sets};
+use honey_lowering::{FENCED, FenceStatus, MAY_START, Wording, start_fence_address, start_fence_sets};
 use honey_model::{Address, Found, Ownership, Record, State};
 use honey_plan::{Action, Operation, Reason, file::digest};
 use honey_ports::store::StateStore as _;
@@ -297,7 +297,7 @@ async fn an_apply_raises_the_start_fence_that_a_failover_could_not() {
 
     // Somebody's earlier honey raised it, which knows the addresses alone.
     let [_, (text, _)] = start_fence_sets("south");
-    let may_start = Wording::Text.value(Says::MayStart);
+    let may_start = Wording::Text.value(FenceStatus::MayStart);
     let set = json!({ "name": name, "type": "TXT", "values": [may_start] });
     let found = Found::new(name, set, json!({}), Ownership::Ours);
     let mut state = store.state();
@@ -307,7 +307,7 @@ async fn an_apply_raises_the_start_fence_that_a_failover_could_not() {
     let session = process(&stack.shop.world, &stack.shop.config);
     let planned = stack.plan(&session).await.unwrap();
     apply::nothing_to_do(&session, &planned.plan, &planned.observed).await.unwrap();
-    assert_eq!(names.record(name, "TXT"), [Wording::Text.value(Says::Fenced)]);
+    assert_eq!(names.record(name, "TXT"), [Wording::Text.value(FenceStatus::Fenced)]);
 }
 
 /// As if `files` had named their disk by its id before, and by a reference now: the value is the same.

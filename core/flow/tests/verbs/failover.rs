@@ -11,7 +11,7 @@ use honey_flow::{
     },
 };
 use honey_lowering::{
-    FENCED, MAY_START, Says, Wording, guard_address, start_fence_address, start_fence_sets,
+    FENCED, FenceStatus, MAY_START, Wording, guard_address, start_fence_address, start_fence_sets,
 };
 use honey_model::{Address, Code, Diagnostic, Fault, FaultClass, Found, Ownership, Record};
 use honey_plan::file::digest;
@@ -174,7 +174,7 @@ pub(crate) const START: &str = "honey-start.north.shop.shop.example";
 pub(crate) fn with_start_fence(shop: &Shop) {
     let mut state = shop.world.store.state();
     for (address, wording) in start_fence_sets("north") {
-        let value = wording.value(Says::MayStart);
+        let value = wording.value(FenceStatus::MayStart);
         let set = json!({ "name": START, "type": wording.record_type(), "values": [value] });
         let found = Found::new(START, set, Value::Null, Ownership::Ours);
         state.resources.insert(address, Record::of_found("record-set", "names", &found, Vec::new()));
@@ -197,7 +197,7 @@ async fn a_cluster_that_was_declared_dead_hears_of_it_when_it_is_switched_on() {
     fail_over(&shop).await.unwrap();
     assert_moved(&shop);
     for (address, wording) in start_fence_sets("north") {
-        let fenced = wording.value(Says::Fenced);
+        let fenced = wording.value(FenceStatus::Fenced);
         assert_eq!(shop.names.record(START, wording.record_type()), [fenced]);
         let recorded = shop.world.store.state().resources[&address].attributes["values"].clone();
         assert_eq!(recorded, json!([fenced]), "the next plan has nothing to change");
@@ -311,7 +311,11 @@ async fn a_fence_that_somebody_changed_keeps_nobody_from_a_failover() {
     let state = shop.world.store.state();
     let recorded = &state.resources[&start_fence_address("north")].attributes["values"];
     assert_eq!(*recorded, json!([MAY_START]), "nobody claims that it is up");
-    assert_eq!(shop.names.record(START, "TXT"), [Wording::Text.value(Says::Fenced)], "the rest of it is");
+    assert_eq!(
+        shop.names.record(START, "TXT"),
+        [Wording::Text.value(FenceStatus::Fenced)],
+        "the rest of it is"
+    );
 }
 
 /// The vendor shows the names, and changes none: its API is down for writes, or the token may only read.

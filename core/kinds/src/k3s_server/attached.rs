@@ -11,7 +11,7 @@ use honey_ports::{
 };
 use honey_reach::{connect::Connections, wait::Waiting};
 
-use super::desired::shown;
+use super::desired::server_name;
 
 /// How long the interface may take to come.
 const LIMIT: Duration = Duration::from_mins(2);
@@ -33,7 +33,7 @@ pub(super) async fn facts(
     desired: &spec::K3s,
     host: &HostTarget,
 ) -> Result<Facts, Fault> {
-    let mut waiting = Waiting::new(context, LIMIT, shown(&context.address));
+    let mut waiting = Waiting::new(context, LIMIT, server_name(&context.address));
     loop {
         let facts = connections.fresh_facts(context, host).await?;
         if !lacks_interface(desired, &facts) {

@@ -99,7 +99,7 @@ pub(super) fn mark(context: &CallContext, name: &str) -> String {
 }
 
 /// What honey calls a server, from its address.
-pub(super) fn shown(address: &Address) -> &str {
+pub(super) fn server_name(address: &Address) -> &str {
     address.as_str().rsplit('/').next().unwrap_or_default()
 }
 

@@ -21,7 +21,7 @@ use serde_json::Value;
 use super::{
     access,
     bootstrap::whole,
-    desired::shown,
+    desired::server_name,
     relocate_pods::{Relocation, What, relocate},
 };
 
@@ -92,7 +92,7 @@ pub(super) async fn clear_place(
         return Ok(());
     };
     let api = Api { cluster: cluster.as_ref(), context };
-    let mut waiting = Waiting::new(context, MISSED_LIMIT, shown(&context.address));
+    let mut waiting = Waiting::new(context, MISSED_LIMIT, server_name(&context.address));
     loop {
         let nodes = cluster.list(context, "v1", "Node", None, "").await?;
         let Some(node) = nodes.iter().find(|node| node["metadata"]["name"] == name) else {
@@ -121,7 +121,7 @@ pub(super) async fn clear_place(
         waiting.more("the cluster to miss the node that was in its place").await?;
     }
     let message =
-        format!("{}: the node of the machine before it leaves the cluster", shown(&context.address));
+        format!("{}: the node of the machine before it leaves the cluster", server_name(&context.address));
     context.progress.tell(Event::Notice { message });
     remove_node(api, name).await
 }
@@ -139,7 +139,7 @@ fn majority_stays(context: &CallContext, members: Members, works: bool) -> Resul
     if members.all == 0 || may_go {
         return Ok(());
     }
-    let (name, Members { all, others }) = (shown(&context.address), members);
+    let (name, Members { all, others }) = (server_name(&context.address), members);
     let text = format!("without {name} {others} of {all} etcd members would work, which is no majority");
     Err(Fault::new(FaultClass::Conflict, codes::ETCD_MAJORITY_LOST, text)
         .with_help(super::quorum::OTHERS_FIRST))
@@ -151,10 +151,10 @@ async fn nothing_single_runs(api: Api<'_>, node: &str) -> Result<(), Fault> {
     let Some(pod) = pods.iter().find(|pod| is_held(pod) && pod["spec"]["nodeName"] == node) else {
         return Ok(());
     };
-    let name = shown(&api.context.address);
+    let name = server_name(&api.context.address);
     let text = format!(
         "{name} does not answer and the singleton {} is on it: it may still run",
-        honey_cluster_ops::pods::shown(pod)
+        honey_cluster_ops::pods::display_name(pod)
     );
     Err(Fault::new(FaultClass::Conflict, codes::SINGLETON_ON_DEAD_NODE, text).with_help(format!(
         "where the machine comes back: `honey apply --resume`; where it is dead for good: `honey apply --abandon`, \

@@ -70,7 +70,7 @@ use super::{Kind, host::no_address, locator, typed};
 use bootstrap::Start;
 pub use bootstrap::holds_data;
 use config::Entry;
-use desired::{acceptable, config_file, has_one_of, is_whole, learn, mark, shown};
+use desired::{acceptable, config_file, has_one_of, is_whole, learn, mark, server_name};
 pub use off::OffNode;
 use precondition::K3sOwner;
 pub use registries::has_other_registries;
@@ -361,7 +361,7 @@ impl K3s {
         if !is_incomplete {
             return Err(fault);
         }
-        let message = format!("{} joined half-way before: it joins anew", shown(&context.address));
+        let message = format!("{} joined half-way before: it joins anew", server_name(&context.address));
         context.progress.tell(Event::Notice { message });
         incomplete_join::set_aside(&self.connections, context, host).await?;
         self.connections.run(context, host, steps).await.map_err(token::without_tokens)
@@ -384,7 +384,8 @@ impl K3s {
         let others = token::others(&self.connections, context, desired, host, way).await;
         for (address, token) in &others {
             let Some(config) = config_file(desired, &Entry::Join { address, token }) else { continue };
-            let message = format!("{}: the join token was rotated, it starts anew", shown(&context.address));
+            let message =
+                format!("{}: the join token was rotated, it starts anew", server_name(&context.address));
             context.progress.tell(Event::Notice { message });
             let with_it = steps.iter().map(|step| match step {
                 Step::File { path, mode, .. } if path == CONFIG_PATH => {

@@ -11,7 +11,7 @@ use honey_rules::quorum::Members;
 
 use super::{
     bootstrap::whole,
-    desired::{peers, shown},
+    desired::{peers, server_name},
 };
 
 /// How long another server may take to become whole again.
@@ -64,7 +64,7 @@ pub(super) async fn others_decide(
             return Ok(());
         }
         let Members { all, others } = members;
-        let name = shown(&context.address);
+        let name = server_name(&context.address);
         let text =
             format!("without {name} {others} of {all} etcd members would be left, which is no majority");
         if started.elapsed() > LIMIT {

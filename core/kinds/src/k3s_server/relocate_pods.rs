@@ -20,7 +20,7 @@ use honey_rules::{budget::never_lets_go, node::takes_pods, singleton::is_marked}
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{desired::shown, places::Places};
+use super::{desired::server_name, places::Places};
 
 /// How long pods may take to go.
 const LIMIT: Duration = Duration::from_mins(10);
@@ -163,7 +163,7 @@ pub(super) async fn relocate(
             sort(&own, node, Consent::default()).evict
         }
     };
-    let asked = Evicting { shown: shown(&context.address), answers: true, limit: LIMIT, help: None };
+    let asked = Evicting { node: server_name(&context.address), answers: true, limit: LIMIT, help: None };
     evict(api, &asked, wanted).await?;
     Ok(Some(relocation))
 }

@@ -282,7 +282,7 @@ impl Kind for KubeObject {
                 replicas::release(context, cluster.as_ref(), &name, &mut effective.object).await?;
             }
         }
-        let mut owners = shown_owners(request);
+        let mut owners = planned_owners(request);
         if desired.singleton {
             // How many of a singleton run is never anybody else's to say.
             let now = cluster.owners_in_the_way(context, &effective.object).await?;
@@ -448,7 +448,7 @@ pub fn applied_by_honey(live: &Value, instance: &str, kubeconfig: &str) -> Optio
 }
 
 /// From whom the plan said that fields are taken over.
-pub(crate) fn shown_owners(request: &ApplyRequest<'_>) -> Vec<FieldOwner> {
+pub(crate) fn planned_owners(request: &ApplyRequest<'_>) -> Vec<FieldOwner> {
     let planned = request.prior.and_then(|prior| prior.get(TAKES_OVER));
     planned.and_then(|owners| serde_json::from_value(owners.clone()).ok()).unwrap_or_default()
 }

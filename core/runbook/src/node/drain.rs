@@ -9,7 +9,7 @@ use std::time::Duration;
 use honey_cluster_ops::{
     evict::{Evicting, evict},
     moving::{self, Frozen},
-    pods::{Consent, shown, sort},
+    pods::{Consent, display_name, sort},
 };
 use honey_engine::{RunKind, procedure::Procedure};
 use honey_flow::{FlowError, Session, action::procedure, epoch, phase::containers};
@@ -105,8 +105,10 @@ pub(super) async fn ready_to_drain(nodes: &Nodes, node: &Node, options: Options)
     let sorted = sort(&pods, node.known()?, options.consent);
     if let Some(pod) = sorted.singletons.first().filter(|_| !node.ready()) {
         let name = &node.server.name;
-        let text =
-            format!("{name} does not answer and the singleton {} is on it: it may still run", shown(pod));
+        let text = format!(
+            "{name} does not answer and the singleton {} is on it: it may still run",
+            display_name(pod)
+        );
         let help = format!(
             "restart the machine (`honey node reboot {name}`) or replace it (`honey node replace {name}`): both make sure \
              of its end before another one starts"
@@ -188,7 +190,7 @@ impl<'a> NodeRun<'a> {
             .step(NodeStep::Evict, async {
                 let Some(name) = &node.kubernetes else { return Ok(json!([])) };
                 let asked = Evicting {
-                    shown: &node.server.name,
+                    node: &node.server.name,
                     answers: node.ready(),
                     limit: options.limit,
                     help: Some(&help),
@@ -202,7 +204,7 @@ impl<'a> NodeRun<'a> {
         Ok(Drained {
             node: self.about.node.clone(),
             evicted: serde_json::from_value(evicted).unwrap_or_default(),
-            singletons: self.frozen().iter().map(Frozen::shown).collect(),
+            singletons: self.frozen().iter().map(Frozen::display_name).collect(),
             waiting,
         })
     }
@@ -263,7 +265,7 @@ impl<'a> NodeRun<'a> {
             && self.procedure.note(&NodeStep::StartSingletons).is_none()
             && let Some(finding) = objection(self.session, &self.about.instance).await?
         {
-            let names: Vec<String> = frozen.iter().map(Frozen::shown).collect();
+            let names: Vec<String> = frozen.iter().map(Frozen::display_name).collect();
             let message = format!(
                 "{}: {} stays stopped, and `honey apply --provider {}` starts it once that is settled",
                 finding.summary,
@@ -314,5 +316,5 @@ async fn pending(nodes: &Nodes) -> Result<Vec<String>, Fault> {
             && pod["metadata"].get("deletionTimestamp").is_none()
             && honey_rules::node::denies(pod, "PodScheduled")
     };
-    Ok(pods.iter().filter(waits).map(shown).collect())
+    Ok(pods.iter().filter(waits).map(display_name).collect())
 }

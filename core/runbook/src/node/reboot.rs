@@ -111,7 +111,8 @@ async fn locked(
     let mut work = NodeRun::open(session, lock, nodes, node, about, RunKind::NodeReboot).await?;
     match perform(&mut work, options).await {
         Ok(by) => {
-            let singletons = work.frozen().iter().map(honey_cluster_ops::moving::Frozen::shown).collect();
+            let singletons =
+                work.frozen().iter().map(honey_cluster_ops::moving::Frozen::display_name).collect();
             let node = work.about.node.clone();
             procedure::seal(session, work.procedure, instance).await?;
             Ok(Rebooted { node, by, singletons })

@@ -211,7 +211,11 @@ async fn locked(
             let removed = Removed {
                 node: work.about.node.clone(),
                 fenced,
-                singletons: work.frozen().iter().map(honey_cluster_ops::moving::Frozen::shown).collect(),
+                singletons: work
+                    .frozen()
+                    .iter()
+                    .map(honey_cluster_ops::moving::Frozen::display_name)
+                    .collect(),
                 replace: (!stays(&work.node.server)).then(|| work.node.server.machine_address(instance)),
                 is_another_named,
                 is_left_out: is_left_out(session, instance, &work.node.server),

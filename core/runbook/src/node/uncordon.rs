@@ -56,7 +56,7 @@ async fn locked(
         if let Err(fault) = work.start_singletons().await {
             return Err(work.halted(fault, RunKind::NodeUncordon));
         }
-        singletons = work.frozen().iter().map(honey_cluster_ops::moving::Frozen::shown).collect();
+        singletons = work.frozen().iter().map(honey_cluster_ops::moving::Frozen::display_name).collect();
         let node = work.about.node.clone();
         procedure::seal(session, work.procedure, instance).await?;
         return Ok(Opened { node, changed, singletons });

@@ -22,7 +22,7 @@ use std::{
 };
 
 use clap::Args;
-use honey_flow::stack::proposal::{Proposal, Told, propose};
+use honey_flow::stack::proposal::{Proposal, StackContext, propose};
 use honey_model::{Diagnostic, Digest, Offer, codes};
 use honey_plugin_pack::init::Token;
 use honey_ui::{Theme, prompt, view::offers::list};
@@ -208,7 +208,7 @@ fn answers(arguments: &Arguments, path: &Path, folder: &Path, asks: bool) -> Res
     let stack = match &arguments.stack {
         Some(path) => {
             let source = from_here(path, folder)?;
-            let found = propose(&source, folder, &Told::new(&project))
+            let found = propose(&source, folder, &StackContext::new(&project))
                 .map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
             Some((source, found))
         }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use clap::Args;
-use honey_flow::stack::proposal::{Told, propose};
+use honey_flow::stack::proposal::{StackContext, propose};
 use honey_reach::path_of;
 
 use super::text;
@@ -46,7 +46,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let stack = stack.filter(|stack| path_of(&folder, &stack.source) == path_of(&folder, &source));
     let release = stack.and_then(|stack| stack.release.as_deref()).unwrap_or(name);
     let namespace = stack.map_or(name, |stack| stack.namespace.as_str());
-    let told = Told {
+    let told = StackContext {
         release: release.to_owned(),
         namespace: namespace.to_owned(),
         k3s: config.as_ref().map(|config| config.cluster.k3s.clone()).unwrap_or_default(),

@@ -30,10 +30,10 @@ pub(crate) fn run(context: &Context) -> Result<Exit, Failure> {
         let folder = opening.folder()?;
         let is_new = home.begin_beside(&folder.store).await?;
         let text = match is_new {
-            true => format!("began a state in {}: it keeps what several operators need", home.shown()),
-            false => format!("{} has a state already", home.shown()),
+            true => format!("began a state in {}: it keeps what several operators need", home.location()),
+            false => format!("{} has a state already", home.location()),
         };
-        context.output.show(|_| text.clone(), &json!({ "home": home.shown(), "new": is_new }))?;
+        context.output.show(|_| text.clone(), &json!({ "home": home.location(), "new": is_new }))?;
         Ok(Exit::Done)
     })
 }

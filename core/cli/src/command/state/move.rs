@@ -33,7 +33,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         let (home, keys) = shared(&opening).await?;
         let from = opening.clone().folder()?;
         let to = opening.within(&home, keys)?;
-        let question = format!("Move the state from {} to {}?", from.shown, to.shown);
+        let question = format!("Move the state from {} to {}?", from.location, to.location);
         context.confirm(&question, arguments.yes).await?;
         let lock = from.store.lock("state move").await?;
         let moved = async {
@@ -46,13 +46,15 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         .await;
         lock.release().await?;
         let (text, secrets) = match moved? {
-            Some(secrets) => (format!("the state is in {} now, with {secrets} secrets", to.shown), secrets),
-            None if to.store.load().await?.is_some() => {
-                (format!("the state is in {} already; {} has none", to.shown, from.shown), 0)
+            Some(secrets) => {
+                (format!("the state is in {} now, with {secrets} secrets", to.location), secrets)
             }
-            None => (format!("there was no state in {}; one begins in {}", from.shown, to.shown), 0),
+            None if to.store.load().await?.is_some() => {
+                (format!("the state is in {} already; {} has none", to.location, from.location), 0)
+            }
+            None => (format!("there was no state in {}; one begins in {}", from.location, to.location), 0),
         };
-        context.output.show(|_| text.clone(), &json!({ "home": to.shown, "secrets": secrets }))?;
+        context.output.show(|_| text.clone(), &json!({ "home": to.location, "secrets": secrets }))?;
         Ok(Exit::Done)
     })
 }

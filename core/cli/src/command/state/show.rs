@@ -26,7 +26,7 @@ pub(crate) fn run(context: &Context) -> Result<Exit, Failure> {
         let place = opening(&loaded)?.place().await?;
         let state = place.store.load().await?;
         let shown = Summary {
-            home: place.shown,
+            home: place.location,
             shared: loaded.config.state.is_shared(),
             serial: state.as_ref().map_or(0, |state| state.serial),
             resources: state.as_ref().map_or(0, |state| state.resources.len()),

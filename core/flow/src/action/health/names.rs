@@ -7,7 +7,7 @@ use honey_rules::pages::{Known, Page};
 
 use super::{
     occasion::{Occasion, warned},
-    outside::{self, Answer, Outside, in_doubt, refused},
+    outside::{self, Outside, PageAnswer, in_doubt, refused},
 };
 use crate::{
     Session,
@@ -82,7 +82,7 @@ pub(super) async fn ask(
             };
             match gets_in {
                 true => outside::edge_alone(),
-                false if nodes_serve && !in_reach => outside::not_seen(&why),
+                false if nodes_serve && !in_reach => outside::out_of_reach(&why),
                 false => outside::not_served(session, why),
             }
         }
@@ -172,10 +172,10 @@ async fn through_the_edge(session: &Session, pages: &[Page]) -> Edge {
     Edge { check, gets_in, wrong }
 }
 
-async fn visit<'a>(session: &Session, page: &'a Page) -> Result<Answer<'a>, String> {
+async fn visit<'a>(session: &Session, page: &'a Page) -> Result<PageAnswer<'a>, String> {
     let url = format!("https://{}{}", page.host, page.path);
     let status = session.ports.probe.http(&url).await.map_err(|fault| fault.message)?.status;
-    Ok(Answer { page, status, text: format!("{url}: {}", pages::described(page, status)) })
+    Ok(PageAnswer { page, status, text: format!("{url}: {}", pages::described(page, status)) })
 }
 
 /// Whether nobody may be refused there.
@@ -184,8 +184,8 @@ fn is_for_all(session: &Session, page: &Page) -> bool {
 }
 
 /// What answers come to of which none is an error. Who is asked for a password has got in; who gets a 403 has not.
-fn let_in(session: &Session, answers: &[Answer<'_>]) -> Check {
-    let forbidden: Vec<&Answer<'_>> = answers.iter().filter(|one| one.status == 403).collect();
+fn let_in(session: &Session, answers: &[PageAnswer<'_>]) -> Check {
+    let forbidden: Vec<&PageAnswer<'_>> = answers.iter().filter(|one| one.status == 403).collect();
     if !forbidden.is_empty() {
         let fails = forbidden.iter().any(|one| is_for_all(session, one.page));
         let texts: Vec<&str> = forbidden.iter().map(|one| one.text.as_str()).collect();

@@ -42,7 +42,7 @@ pub(super) enum Outside {
 }
 
 /// What this machine got for a page.
-pub(super) struct Answer<'a> {
+pub(super) struct PageAnswer<'a> {
     pub(super) page: &'a Page,
     pub(super) status: u16,
     /// Who was asked for what, and what came.
@@ -128,7 +128,7 @@ pub(super) fn not_served(session: &Session, why: String) -> Check {
 }
 
 /// What only somebody else can see: the nodes serve the names, and nothing of them can be reached from here.
-pub(super) fn not_seen(why: &str) -> Check {
+pub(super) fn out_of_reach(why: &str) -> Check {
     let text = format!("nobody can tell from this machine, which reaches no port of the servers: {why}");
     let help = "look at them from another network; `outside = false` under [verify] leaves this check out";
     Check::found(OUTSIDE, Diagnostic::warning(codes::CHECK_NOT_MADE, text).with_help(help))
@@ -161,14 +161,14 @@ async fn answer<'a>(
     session: &Session,
     (server, address): &(String, IpAddr),
     page: &'a Page,
-) -> Result<Answer<'a>, String> {
+) -> Result<PageAnswer<'a>, String> {
     let scheme = if page.secure { "https" } else { "http" };
     let url = format!("{scheme}://{}{}", page.host, page.path);
     let query = HttpQuery { url, token: None, at: Some(*address) };
     match session.ports.probe.ask(&query).await {
         Ok(HttpAnswer { status, .. }) => {
             let text = format!("{server} ({address}): {}: {}", query.url, described(page, status));
-            Ok(Answer { page, status, text })
+            Ok(PageAnswer { page, status, text })
         }
         Err(fault) => Err(format!("{server} ({address}): {}", fault.message)),
     }

@@ -19,7 +19,7 @@ use crate::{
         prepare, processors, released_secret, same_name, same_port, scaled_no_more, secrets, shut_out,
         silenced,
         singletons::{self, Live},
-        size, strays, strict_edge, taken, taken_out, unshown_certificate,
+        size, strays, strict_edge, taken, taken_out, unserved_certificate,
     },
     revision,
     stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, undefined, unmade, unseen_callers},
@@ -154,9 +154,9 @@ impl<'a> Phases<'a> {
         if part.is_none() {
             diagnostics.extend(k3s_parts::unknown(&session.config.cluster.k3s.servers.disable));
             diagnostics.extend(strict_edge::left(desired, state));
-            diagnostics.extend(unshown_certificate::check(&session.config, instance, desired, observed));
+            diagnostics.extend(unserved_certificate::check(&session.config, instance, desired, observed));
             // It lists a zone: nobody waits for that where the certificate is there.
-            if unshown_certificate::is_awaited(desired, observed) {
+            if unserved_certificate::is_awaited(desired, observed) {
                 diagnostics.extend(Box::pin(caa::check(session)).await);
             }
         }

@@ -8,14 +8,14 @@ pub const FENCED: &str = "192.0.2.1";
 
 /// What the name says of a cluster. Where both are heard, the greater one counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Says {
+pub enum FenceStatus {
     /// It may run singletons.
     MayStart,
     /// Another one runs them.
     Fenced,
 }
 
-impl Says {
+impl FenceStatus {
     /// What it said before it says this.
     #[must_use]
     pub fn other(self) -> Self {
@@ -51,12 +51,12 @@ impl Wording {
     }
 
     /// The value that says this, as zones have it.
-    pub fn value(self, says: Says) -> &'static str {
+    pub fn value(self, says: FenceStatus) -> &'static str {
         match (self, says) {
-            (Self::Address, Says::MayStart) => MAY_START,
-            (Self::Address, Says::Fenced) => FENCED,
-            (Self::Text, Says::MayStart) => "honey=may-start",
-            (Self::Text, Says::Fenced) => "honey=fenced",
+            (Self::Address, FenceStatus::MayStart) => MAY_START,
+            (Self::Address, FenceStatus::Fenced) => FENCED,
+            (Self::Text, FenceStatus::MayStart) => "honey=may-start",
+            (Self::Text, FenceStatus::Fenced) => "honey=fenced",
         }
     }
 
@@ -69,12 +69,12 @@ impl Wording {
     }
 
     /// The value as packets have it, behind its length.
-    pub(crate) fn data(self, says: Says) -> &'static [u8] {
+    pub(crate) fn data(self, says: FenceStatus) -> &'static [u8] {
         match (self, says) {
-            (Self::Address, Says::MayStart) => &[0, 4, 192, 0, 2, 2],
-            (Self::Address, Says::Fenced) => &[0, 4, 192, 0, 2, 1],
-            (Self::Text, Says::MayStart) => b"\x00\x10\x0fhoney=may-start",
-            (Self::Text, Says::Fenced) => b"\x00\x0d\x0choney=fenced",
+            (Self::Address, FenceStatus::MayStart) => &[0, 4, 192, 0, 2, 2],
+            (Self::Address, FenceStatus::Fenced) => &[0, 4, 192, 0, 2, 1],
+            (Self::Text, FenceStatus::MayStart) => b"\x00\x10\x0fhoney=may-start",
+            (Self::Text, FenceStatus::Fenced) => b"\x00\x0d\x0choney=fenced",
         }
     }
 }
@@ -83,11 +83,11 @@ impl Wording {
 mod tests {
     use std::net::Ipv4Addr;
 
-    use super::{Says, Wording};
+    use super::{FenceStatus, Wording};
 
     #[test]
     fn zones_and_packets_have_the_same_values() {
-        for says in [Says::MayStart, Says::Fenced] {
+        for says in [FenceStatus::MayStart, FenceStatus::Fenced] {
             let address: Ipv4Addr = Wording::Address.value(says).parse().unwrap();
             assert_eq!(Wording::Address.data(says), [[0, 4].as_slice(), &address.octets()].concat());
             let text = Wording::Text.value(says);
