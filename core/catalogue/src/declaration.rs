@@ -8,7 +8,7 @@ use serde::{
 };
 use serde_json::Value;
 
-/// A `catalogue.toml`.
+/// What a stack declares about itself in its `catalogue.toml`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Declaration {

@@ -28,7 +28,7 @@ pub struct Failure {
     pub what: String,
 }
 
-/// One check.
+/// One check of the kit: what it promises, and its verdict on the plugin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Row {
     /// Its name.

@@ -15,7 +15,7 @@ use crate::run_kind::RunKind;
 /// The journal format this build writes and reads.
 pub const JOURNAL_FORMAT: u32 = 1;
 
-/// One record.
+/// One record in the journal of an apply. A resume reads them in the order in which they were written.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "record", rename_all = "kebab-case")]
 pub enum Entry {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde_json::Value;
 
-/// A reply.
+/// What a simulated vendor sends back over HTTP: status, headers and the whole body.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reply {
     /// HTTP status; 0 where the connection is cut instead.

@@ -24,7 +24,7 @@ pub struct StackObjects {
     pub hidden: StandIns,
 }
 
-/// One object.
+/// A Kubernetes object of a rendered stack, with its phase and whether apply waits for it.
 #[derive(Clone, Debug)]
 pub struct StackObject {
     /// One of the phases.

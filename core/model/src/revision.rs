@@ -30,7 +30,7 @@ pub struct Revision {
     pub stack: RecordedStack,
 }
 
-/// Which revision.
+/// Identifies a revision: each instance numbers its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RevisionName {
     /// Whose it is.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::CallContext;
 
-/// Which object.
+/// Identifies an object in a cluster: API version, kind, namespace if it has one, and name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ObjectName {
     /// `v1`, `apps/v1` …
@@ -22,7 +22,7 @@ pub struct ObjectName {
     pub name: String,
 }
 
-/// Three-valued readiness.
+/// Whether an object is ready, is still on its way there, or has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "state")]
 pub enum Readiness {
@@ -40,7 +40,7 @@ pub enum Readiness {
     },
 }
 
-/// A node.
+/// What a cluster's API reports of one of its nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeStatus {
     /// Name.

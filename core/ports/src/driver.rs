@@ -54,7 +54,7 @@ pub enum ApplyAction {
     Delete,
 }
 
-/// One change.
+/// What a driver is asked to do to one resource. After a crash the same request may come again.
 #[derive(Clone, Debug)]
 pub struct ApplyRequest<'a> {
     /// The kind.

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use honey_model::{Address, Fault};
 use serde::Serialize;
 
-/// Something happened.
+/// What a run reports while it works, for whoever displays its progress.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum Event {

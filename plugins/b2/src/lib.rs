@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use crate::api::Api;
 
-/// The plugin.
+/// The integration plugin for object storage at Backblaze B2, with its client of the API.
 pub struct B2 {
     /// The vendor.
     pub(crate) api: Api,

@@ -18,7 +18,7 @@ use serde::Deserialize;
 
 use crate::api::Api;
 
-/// The plugin.
+/// The integration plugin for DNS zones at Cloudflare, with its client of the API.
 pub struct CloudflareDns {
     /// The vendor.
     pub(crate) api: Api,

@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use crate::{api::Api, reference::Reference};
 
-/// The plugin.
+/// The integration plugin for a Gitea server and its registry of images.
 pub struct Gitea {
     /// The server's own API.
     pub(crate) api: Api,

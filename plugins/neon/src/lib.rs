@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::api::Api;
 
-/// The plugin.
+/// The integration plugin for PostgreSQL at Neon, with its client of the API.
 pub struct Neon {
     /// The vendor.
     pub(crate) api: Api,

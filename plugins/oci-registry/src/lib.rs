@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::hosts::{endpoint, of_images};
 
-/// The plugin.
+/// The integration plugin for any registry that speaks the OCI distribution API.
 pub struct OciRegistry {
     /// Origin of the registry, where it is not `https://` and the image's host.
     endpoint: Option<String>,

@@ -315,7 +315,7 @@ impl Request<'_> {
     }
 }
 
-/// An answer.
+/// A vendor's HTTP response, with the method and URL of the request that it answers.
 #[derive(Clone, Debug)]
 pub struct Reply {
     method: String,

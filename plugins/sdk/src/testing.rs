@@ -78,7 +78,7 @@ impl MockHost {
         Self { owner: owner.to_owned(), address: address.to_owned() }
     }
 
-    /// The operation.
+    /// The context of an operation, to hand to the function under test.
     pub fn context(&self) -> Context<'_> {
         Context(self)
     }

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 mod kind;
 
-/// This plugin.
+/// The provider plugin for machines that exist already and are reached by ssh.
 pub struct GenericSsh;
 
 /// It has no settings.

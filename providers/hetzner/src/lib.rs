@@ -16,7 +16,7 @@ mod offer;
 
 use kind::labelled::Labelled;
 
-/// This plugin.
+/// The provider plugin for Hetzner Cloud, with its client of the API.
 pub struct Hetzner {
     api: api::Api,
 }

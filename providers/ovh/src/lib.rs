@@ -17,7 +17,7 @@ mod order;
 mod service;
 mod upgrade;
 
-/// This plugin.
+/// The provider plugin for VPS at OVHcloud, with its client of the API.
 pub struct Ovh {
     api: api::Api,
 }

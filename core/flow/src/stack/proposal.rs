@@ -55,7 +55,7 @@ pub struct SecretKeys {
     pub all: bool,
 }
 
-/// What a plan would tell a stack.
+/// What a plan would render a stack with.
 #[derive(Clone, Debug, Default)]
 pub struct StackContext {
     /// What a chart's release is called.
@@ -69,7 +69,7 @@ pub struct StackContext {
 }
 
 impl StackContext {
-    /// By a new configuration of a project of this name.
+    /// As a new configuration of a project of this name has it: release and namespace are named after the project.
     pub fn new(project: &str) -> Self {
         Self { release: project.to_owned(), namespace: project.to_owned(), ..Self::default() }
     }

@@ -18,7 +18,7 @@ const MARK_LIMIT: usize = 120;
 /// Of either sort.
 const MOST_RULES: usize = 100;
 
-/// A bucket.
+/// The kind that observes and changes a bucket of a B2 account.
 pub struct Bucket;
 
 /// What an operator asks for.

@@ -67,7 +67,7 @@ impl Unfinished {
     }
 }
 
-/// One instance.
+/// What `honey status` found of one instance: its role, its machines and its cluster.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct InstanceStatus {
     /// What it is to the project.
@@ -104,7 +104,7 @@ pub struct MachineLine {
     pub ipv6: Option<String>,
 }
 
-/// One workload.
+/// What `honey status` found of one workload in an instance's cluster.
 #[derive(Clone, Debug, Serialize)]
 pub struct WorkloadStatus {
     /// `Deployment/api`
