@@ -14,6 +14,7 @@ pub mod digest;
 pub mod fault;
 pub mod image;
 pub mod known_secret;
+pub mod kube_object;
 pub mod kubernetes;
 pub mod network;
 pub mod observed;

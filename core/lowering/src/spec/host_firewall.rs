@@ -2,6 +2,7 @@
 
 use honey_reach::connect::{Machine, SshSettings};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::Deferred;
 
@@ -25,6 +26,14 @@ pub struct HostFirewall {
     pub rules: Vec<Rule>,
 }
 
+/// Single fields of its JSON.
+impl HostFirewall {
+    /// [`Self::ssh`]; the default where it is left out or cannot be read.
+    pub fn ssh_of(spec: &Value) -> SshSettings {
+        SshSettings::deserialize(&spec["ssh"]).unwrap_or_default()
+    }
+}
+
 /// One allow rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Rule {
@@ -34,4 +43,23 @@ pub struct Rule {
     pub protocol: String,
     /// A network or address; `any` for everyone.
     pub from: Deferred<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_reach::connect::SshSettings;
+    use serde_json::json;
+
+    use super::{Deferred, HostFirewall};
+
+    #[test]
+    fn single_fields_are_read_as_they_are_written() {
+        let typed = HostFirewall {
+            machine: Deferred::Unknown,
+            ssh: SshSettings { port: Some(2222), ..SshSettings::default() },
+            ssh_port: 22,
+            rules: Vec::new(),
+        };
+        assert_eq!(HostFirewall::ssh_of(&json!(typed)).port, Some(2222));
+    }
 }

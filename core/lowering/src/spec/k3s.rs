@@ -6,6 +6,7 @@ use honey_config::schema::{K3sServers, Taint};
 use honey_ports::host::{K3sBinary, K3sRole};
 use honey_reach::connect::{Machine, SshSettings};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::Deferred;
 
@@ -160,6 +161,69 @@ impl K3s {
     }
 }
 
+/// Single fields of its JSON.
+impl K3s {
+    /// Where [`Self::version`] is, as the path of a change.
+    pub const VERSION_PATH: &str = "/version";
+    /// Where [`Self::config`] is, as the path of a change.
+    pub const CONFIG_PATH: &str = "/config";
+    /// Where [`Self::taints`] are.
+    pub const TAINTS_PATH: &str = "/taints";
+    /// Where a server has the parts of k3s that are left out.
+    pub const DISABLED_PATH: &str = "/settings/disable";
+
+    /// [`Self::ssh`]; the default where it is left out or cannot be read.
+    pub fn ssh_of(spec: &Value) -> SshSettings {
+        SshSettings::deserialize(&spec["ssh"]).unwrap_or_default()
+    }
+
+    /// [`Self::version`]; none where there is no such text.
+    pub fn version_of(spec: &Value) -> Option<&str> {
+        spec["version"].as_str()
+    }
+
+    /// [`Self::settings`] as they are written: one that an older release did not record is not there.
+    pub fn settings_of(spec: &Value) -> &Value {
+        &spec["settings"]
+    }
+
+    /// [`Self::settings`], to be changed.
+    pub fn settings_mut(spec: &mut Value) -> &mut Value {
+        &mut spec["settings"]
+    }
+
+    /// Whether [`Self::mirrors`] are honey's to say.
+    pub fn has_mirrors(spec: &Value) -> bool {
+        !spec["mirrors"].is_null()
+    }
+
+    /// Names of the secrets with the passwords of [`Self::accounts`].
+    pub fn passwords_of(spec: &Value) -> impl Iterator<Item = &str> {
+        let accounts = spec["accounts"].as_object().into_iter().flatten();
+        accounts.filter_map(|(_, account)| account["password"].as_str())
+    }
+
+    /// [`Self::machine_stays`]; false where it is left out.
+    pub fn machine_stays_of(spec: &Value) -> bool {
+        spec["machine_stays"] == true
+    }
+
+    /// [`Self::config`]; none where it does not say.
+    pub fn config_of(spec: &Value) -> Option<ConfigFile> {
+        ConfigFile::deserialize(spec.get("config")?).ok()
+    }
+
+    /// [`Self::ready`]; none where it does not say.
+    pub fn ready_of(spec: &Value) -> Option<bool> {
+        spec["ready"].as_bool()
+    }
+
+    /// Sets [`Self::entry`].
+    pub fn set_entry(spec: &mut Value, entry: PlannedEntry) {
+        spec["entry"] = json!(entry);
+    }
+}
+
 impl K3sSettings {
     /// The address by which a machine is known inside the cluster; none while it has no such address.
     pub fn inner_address<'a>(&self, machine: &'a Machine) -> Option<&'a str> {
@@ -197,4 +261,51 @@ fn server() -> K3sRole {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_server(role: &K3sRole) -> bool {
     *role == K3sRole::Server
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use honey_config::schema::K3sServers;
+    use honey_reach::connect::SshSettings;
+    use serde_json::json;
+
+    use super::{ConfigFile, K3s, K3sSettings, PlannedEntry, RegistryAccount};
+
+    #[test]
+    fn single_fields_are_read_as_they_are_written() {
+        let least = json!({
+            "machine": null, "servers": [], "index": 0, "version": "v1.34.6+k3s1",
+            "source": { "local": { "path": "k3s" } }, "token": "token",
+        });
+        assert_eq!((K3s::ready_of(&least), K3s::config_of(&least)), (None, None));
+        assert!(!K3s::has_mirrors(&least) && !K3s::machine_stays_of(&least));
+        let account = RegistryAccount { username: "shop".to_owned(), password: "pull".to_owned() };
+        let typed = K3s {
+            ssh: SshSettings { port: Some(2222), ..SshSettings::default() },
+            taints: Some(Vec::new()),
+            mirrors: Some(BTreeMap::new()),
+            accounts: [("r.example".to_owned(), account)].into(),
+            machine_stays: true,
+            config: ConfigFile::Differs,
+            ready: true,
+            ..serde_json::from_value(least).unwrap()
+        };
+        let mut spec = json!(typed);
+        assert_eq!(K3s::ssh_of(&spec).port, Some(2222));
+        assert_eq!(K3s::version_of(&spec), Some("v1.34.6+k3s1"));
+        assert_eq!(K3s::settings_of(&spec), &json!(typed.settings));
+        assert_eq!(K3s::passwords_of(&spec).collect::<Vec<_>>(), ["pull"]);
+        assert_eq!((K3s::ready_of(&spec), K3s::config_of(&spec)), (Some(true), Some(ConfigFile::Differs)));
+        assert!(K3s::has_mirrors(&spec) && K3s::machine_stays_of(&spec));
+
+        let settings = K3sSettings { private_network: true, server: Some(K3sServers::default()) };
+        *K3s::settings_mut(&mut spec) = json!(settings);
+        for path in [K3s::VERSION_PATH, K3s::CONFIG_PATH, K3s::TAINTS_PATH, K3s::DISABLED_PATH] {
+            assert!(spec.pointer(path).is_some(), "{path}");
+        }
+        K3s::set_entry(&mut spec, PlannedEntry::Joins);
+        assert_eq!(spec, json!(K3s { settings, entry: Some(PlannedEntry::Joins), ..typed }));
+    }
 }

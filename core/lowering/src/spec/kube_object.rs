@@ -29,3 +29,38 @@ pub struct KubeObject {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub uses: BTreeMap<String, Value>,
 }
+
+#[cfg(test)]
+mod tests {
+    use honey_model::kube_object::{
+        OBJECT_PATH, USES_PATH, is_singleton, object_in, object_mut, object_of, singleton_of, uses_of,
+    };
+    use serde_json::json;
+
+    use super::{Deferred, KubeObject};
+
+    #[test]
+    fn single_fields_are_read_as_they_are_written() {
+        let object = json!({ "kind": "Deployment" });
+        let typed = KubeObject {
+            kubeconfig: Deferred::Unknown,
+            object: object.clone(),
+            wait: false,
+            singleton: true,
+            autoscaled: false,
+            instance: "north".to_owned(),
+            uses: [("Secret/app".to_owned(), json!(null))].into(),
+        };
+        let mut spec = json!(typed);
+        assert_eq!(object_of(&spec), &object);
+        assert_eq!((object_in(&spec), spec.pointer(OBJECT_PATH)), (Some(&object), Some(&object)));
+        assert!(is_singleton(&spec) && uses_of(&spec).unwrap().contains_key("Secret/app"));
+        assert_eq!(spec.pointer(USES_PATH), Some(&json!(typed.uses)));
+        *object_mut(&mut spec) = json!({});
+        assert_eq!(spec, json!(KubeObject { object: json!({}), ..typed.clone() }));
+        assert_eq!(singleton_of(&json!(KubeObject { singleton: false, ..typed })), Some(false));
+
+        let other = json!({});
+        assert!(object_of(&other).is_null() && object_in(&other).is_none() && !is_singleton(&other));
+    }
+}

@@ -35,3 +35,49 @@ pub struct KubeSecret {
     /// Key to text with secrets (`$secret`, `$concat`), or to the credentials of a registry (`$registry`).
     pub data: BTreeMap<String, Value>,
 }
+
+/// Single fields of its JSON.
+impl KubeSecret {
+    /// [`Self::namespace`]; none where there is no such text.
+    pub fn namespace_of(spec: &Value) -> Option<&str> {
+        spec["namespace"].as_str()
+    }
+
+    /// [`Self::name`]; none where there is no such text.
+    pub fn name_of(spec: &Value) -> Option<&str> {
+        spec["name"].as_str()
+    }
+
+    /// [`Self::data`] as it is written; `null` where it is left out.
+    pub fn data_of(spec: &Value) -> &Value {
+        &spec["data"]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::json;
+
+    use super::{Deferred, KubeSecret};
+
+    #[test]
+    fn single_fields_are_read_as_they_are_written() {
+        let spec = json!(KubeSecret {
+            kubeconfig: Deferred::Unknown,
+            namespace: "shop".to_owned(),
+            name: "app".to_owned(),
+            secret_type: "Opaque".to_owned(),
+            labels: BTreeMap::new(),
+            annotations: None,
+            immutable: false,
+            data: [("KEY".to_owned(), json!("text"))].into(),
+        });
+        assert_eq!(
+            (KubeSecret::namespace_of(&spec), KubeSecret::name_of(&spec)),
+            (Some("shop"), Some("app"))
+        );
+        assert_eq!(KubeSecret::data_of(&spec), &json!({ "KEY": "text" }));
+    }
+}

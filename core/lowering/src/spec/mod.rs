@@ -6,6 +6,11 @@
 //!
 //! A field that gets a value from another resource is [`Deferred`]. Fields that were added later have a default:
 //! the records of older releases are read too.
+//!
+//! Whoever needs one field of the JSON calls a function beside the type (`K3s::version_of`), which a test there holds to
+//! the type. These read nothing else, so other fields may be references or missing. Those of plugins' kinds give JSON:
+//! a configuration may want these kinds too, with a reference in any field. Those of [`KubeObject`] are in
+//! [`honey_model::kube_object`].
 
 mod certificate;
 mod deferred;

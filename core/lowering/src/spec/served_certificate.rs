@@ -2,6 +2,7 @@
 
 use honey_reach::connect::{Machine, SshSettings};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::Deferred;
 
@@ -29,4 +30,41 @@ pub struct ServedCertificate {
     pub comes_with_names: bool,
     /// [`EVERYWHERE`], or where a certificate is missing and why.
     pub served: String,
+}
+
+/// Single fields of its JSON.
+impl ServedCertificate {
+    /// [`Self::comes_with_names`]; false where it is left out.
+    pub fn comes_with_names_of(spec: &Value) -> bool {
+        spec["comes_with_names"] == true
+    }
+
+    /// Whether [`Self::served`] is [`EVERYWHERE`].
+    pub fn is_everywhere(spec: &Value) -> bool {
+        spec["served"] == EVERYWHERE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_reach::connect::SshSettings;
+    use serde_json::json;
+
+    use super::{EVERYWHERE, ServedCertificate};
+
+    #[test]
+    fn single_fields_are_read_as_they_are_written() {
+        let typed = ServedCertificate {
+            machines: Vec::new(),
+            ssh: SshSettings::default(),
+            names: Vec::new(),
+            strict: false,
+            comes_with_names: true,
+            served: EVERYWHERE.to_owned(),
+        };
+        let spec = json!(typed);
+        assert!(ServedCertificate::comes_with_names_of(&spec) && ServedCertificate::is_everywhere(&spec));
+        let spec = json!(ServedCertificate { comes_with_names: false, served: String::new(), ..typed });
+        assert!(!ServedCertificate::comes_with_names_of(&spec) && !ServedCertificate::is_everywhere(&spec));
+    }
 }
