@@ -1,13 +1,13 @@
 //! Objects of an instance's cluster, as they are wanted and as they are recorded.
 
 use honey_lowering::spec::KUBE_OBJECT;
-use honey_model::{Address, Desired, Record, State};
+use honey_model::{Address, Desired, Record, State, kube_object};
 use serde_json::Value;
 
 /// Those that are wanted.
 pub(crate) fn wanted<'a>(desired: &'a Desired, instance: &'a str) -> impl Iterator<Item = &'a Value> {
     let of_instance = desired.resources.values().filter(move |one| one.address.scope() == instance);
-    of_instance.filter_map(|one| one.desired.get("object"))
+    of_instance.filter_map(|one| kube_object::object_in(&one.desired))
 }
 
 /// Those that are recorded.
@@ -16,13 +16,15 @@ pub(crate) fn recorded<'a>(state: &'a State, instance: &'a str) -> impl Iterator
         address.scope() == instance && record.kind == KUBE_OBJECT
     };
     let records = state.resources.iter().filter(is_object);
-    records.filter_map(|(_, record)| record.attributes.get("object"))
+    records.filter_map(|(_, record)| kube_object::object_in(&record.attributes))
 }
 
 /// Those that are recorded as singletons.
 pub(crate) fn singletons<'a>(state: &'a State, instance: &'a str) -> impl Iterator<Item = &'a Value> {
     let is_one = move |(address, record): &(&Address, &Record)| {
-        address.scope() == instance && record.kind == KUBE_OBJECT && record.attributes["singleton"] == true
+        address.scope() == instance
+            && record.kind == KUBE_OBJECT
+            && kube_object::is_singleton(&record.attributes)
     };
-    state.resources.iter().filter(is_one).map(|(_, record)| &record.attributes["object"])
+    state.resources.iter().filter(is_one).map(|(_, record)| kube_object::object_of(&record.attributes))
 }

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use honey_model::{Address, Diagnostic, Record, Resource, codes, kubernetes::ObjectIdentity};
+use honey_model::{Address, Diagnostic, Record, Resource, codes, kube_object, kubernetes::ObjectIdentity};
 
 use crate::{
     Action, Input, Part,
@@ -82,7 +82,8 @@ fn twin<'a>(input: &Input<'a>, part: &Part, node: &Node<'_>) -> Option<&'a Addre
 
 /// Objects of a cluster tell by their names; of others nobody knows before they are looked at.
 fn may_be(wanted: &Resource, gone: &Record) -> bool {
-    let object = wanted.desired.get("object").and_then(|object| ObjectIdentity::of(object, &|_, _| None));
+    let object =
+        kube_object::object_in(&wanted.desired).and_then(|object| ObjectIdentity::of(object, &|_, _| None));
     match (object, ObjectIdentity::from_id(&gone.id)) {
         (Some(wanted), Some(gone)) => (wanted.kind, wanted.name) == (gone.kind, gone.name),
         _ => true,

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_catalogue::RenderedObject;
 use honey_model::{
-    Active, Address, Diagnostic, ImageReference, Record, Severity, State, codes,
+    Active, Address, Diagnostic, ImageReference, Record, Severity, State, codes, kube_object,
     kubernetes::{KUBE_OBJECT, ObjectIdentity},
     revision::is_job,
     text::visible,
@@ -125,7 +125,7 @@ pub fn ran_as_singleton(state: &State, named: &str) -> bool {
 /// Whether `wanted` is a migration that ran at this address, and with another image, another command or other settings.
 pub fn is_changed_migration(state: &State, address: &Address, wanted: &Value) -> bool {
     let instance = address.scope();
-    let done = state.resources.get(address).and_then(|record| record.attributes.get("object"));
+    let done = state.resources.get(address).and_then(|record| kube_object::object_in(&record.attributes));
     is_job(wanted)
         && is_marked(wanted)
         && done.is_some_and(|done| !same_work((instance, done), (instance, wanted)))
@@ -151,7 +151,7 @@ fn is_object(record: &Record) -> bool {
 
 fn recorded(state: &State) -> impl Iterator<Item = (&Address, &Value)> {
     let objects = state.resources.iter().filter(|(_, record)| is_object(record));
-    objects.filter_map(|(address, record)| Some((address, record.attributes.get("object")?)))
+    objects.filter_map(|(address, record)| Some((address, kube_object::object_in(&record.attributes)?)))
 }
 
 /// Whether an object is marked so.

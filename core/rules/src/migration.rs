@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Record, State, revision::is_job, text::visible};
+use honey_model::{Address, Record, State, kube_object, revision::is_job, text::visible};
 use serde_json::{Value, json};
 
 use crate::{
@@ -71,7 +71,7 @@ pub fn has_words(outputs: &Value) -> bool {
 
 /// What a Job reported when it was done, where that may be the version of a schema.
 pub fn version(record: &Record) -> Option<&str> {
-    record.outputs[REPORTED].as_str().filter(|_| may_be_migration(&record.attributes["object"]))
+    record.outputs[REPORTED].as_str().filter(|_| may_be_migration(kube_object::object_of(&record.attributes)))
 }
 
 /// The same of all Jobs that count for an instance, by name, as [`jobs_done`](crate::active_only::jobs_done) has them.

@@ -3,6 +3,7 @@
 //! only the active instance has. Pure.
 
 use honey_model::{
+    kube_object,
     kubernetes::{KUBE_OBJECT, has_ended},
     revision::is_job,
 };
@@ -77,7 +78,7 @@ pub fn runs(object: &Value) -> bool {
 
 /// Whether a resource of this kind, wanted, found or recorded, is a singleton that runs.
 pub fn is_running(kind: &str, attributes: &Value) -> bool {
-    kind == KUBE_OBJECT && attributes["singleton"] == true && runs(&attributes["object"])
+    kind == KUBE_OBJECT && kube_object::is_singleton(attributes) && runs(kube_object::object_of(attributes))
 }
 
 /// Makes the object start no pods. What may not be a singleton ([`refusals`]) is left alone.

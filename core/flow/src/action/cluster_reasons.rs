@@ -2,13 +2,10 @@
 //! settings make a workload roll. Values of `Secret`s that a stack brings itself are masked.
 
 use honey_kinds::kube_object::TAKES_OVER;
-use honey_model::{Diagnostic, codes};
+use honey_model::{Diagnostic, codes, kube_object};
 use honey_plan::{FieldChange, MASK, Operation, Plan, Reason};
 use honey_ports::cluster::FieldOwner;
 use serde_json::{Value, json};
-
-/// Where the settings of a workload stand in its desired value.
-const USES: &str = "/uses/";
 
 /// From whom an operation takes fields over.
 pub(crate) fn owners(operation: &Operation) -> Vec<FieldOwner> {
@@ -20,7 +17,7 @@ pub(crate) fn owners(operation: &Operation) -> Vec<FieldOwner> {
 /// singleton run is never anybody else's to say.
 pub(crate) fn refused(plan: &Plan) -> Vec<Diagnostic> {
     let in_the_way = |operation: &Operation| {
-        let singleton = operation.desired.as_ref().is_some_and(|wanted| wanted["singleton"] == true);
+        let singleton = operation.desired.as_ref().is_some_and(kube_object::is_singleton);
         let owners: Vec<String> = owners(operation)
             .into_iter()
             .filter(|owner| !singleton || owner.field != "spec.replicas")
@@ -59,23 +56,31 @@ pub(crate) fn explain(plan: &mut Plan) {
 }
 
 fn rolled_by(change: &FieldChange) -> Option<Reason> {
-    let source = change.path.strip_prefix(USES)?.split('/').next()?.replace("~1", "/");
+    let source = change
+        .path
+        .strip_prefix(kube_object::USES_PATH)?
+        .strip_prefix('/')?
+        .split('/')
+        .next()?
+        .replace("~1", "/");
     Some(Reason::SourceChanges { source })
 }
 
 fn is_secret(operation: &Operation) -> bool {
-    let kind =
-        |value: &Option<Value>| value.as_ref().is_some_and(|value| value["object"]["kind"] == "Secret");
+    let kind = |value: &Option<Value>| {
+        value.as_ref().is_some_and(|value| kube_object::object_of(value)["kind"] == "Secret")
+    };
     kind(&operation.desired) || kind(&operation.prior)
 }
 
 /// Metadata may be shown; everything else of a secret may be its value.
 fn mask(change: &mut FieldChange) {
-    if change.path.starts_with("/object/metadata") || !change.path.starts_with("/object") {
+    let Some(inside) = change.path.strip_prefix(kube_object::OBJECT_PATH) else { return };
+    if inside.starts_with("/metadata") {
         return;
     }
     for side in [&mut change.before, &mut change.after].into_iter().flatten() {
-        match side.as_object_mut().filter(|_| change.path == "/object") {
+        match side.as_object_mut().filter(|_| change.path == kube_object::OBJECT_PATH) {
             Some(object) => {
                 for field in ["data", "stringData"] {
                     object.entry(field).and_modify(|value| *value = json!(MASK));

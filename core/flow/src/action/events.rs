@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use honey_lowering::{kubeconfig_address, spec::KUBE_OBJECT};
-use honey_model::{Address, Record};
+use honey_model::{Address, Record, kube_object};
 use honey_ports::cluster::ClusterEvent;
 use honey_reach::clock;
 use jiff::Timestamp;
@@ -61,7 +61,7 @@ pub async fn events(
 
 /// Kind, namespace and name of a recorded object.
 fn identity<'a>((address, record): (&'a Address, &'a Record)) -> Option<[&'a str; 3]> {
-    let object = record.attributes.get("object").filter(|_| record.kind == KUBE_OBJECT)?;
+    let object = kube_object::object_in(&record.attributes).filter(|_| record.kind == KUBE_OBJECT)?;
     let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
     Some([object["kind"].as_str()?, namespace, address.name()])
 }

@@ -1,7 +1,7 @@
 //! What the state has of an instance's workloads.
 
 use honey_lowering::{notifier_addresses, spec::KUBE_OBJECT};
-use honey_model::{Address, Record, State};
+use honey_model::{Address, Record, State, kube_object};
 use honey_ports::cluster::ObjectName;
 
 pub(super) fn of_scope<'a>(
@@ -20,7 +20,7 @@ pub(super) fn workload(address: &Address, record: &Record) -> Option<(ObjectName
 
 /// The same of what is of one of these kinds.
 pub(super) fn object_of(address: &Address, record: &Record, kinds: &[&str]) -> Option<(ObjectName, bool)> {
-    let object = record.attributes.get("object").filter(|_| record.kind == KUBE_OBJECT)?;
+    let object = kube_object::object_in(&record.attributes).filter(|_| record.kind == KUBE_OBJECT)?;
     let kind = object["kind"].as_str().filter(|kind| kinds.contains(kind))?;
     let name = ObjectName {
         api_version: object["apiVersion"].as_str()?.to_owned(),
@@ -28,7 +28,7 @@ pub(super) fn object_of(address: &Address, record: &Record, kinds: &[&str]) -> O
         namespace: object.pointer("/metadata/namespace").and_then(|text| text.as_str()).map(str::to_owned),
         name: address.name().to_owned(),
     };
-    Some((name, record.attributes["singleton"] == serde_json::json!(true)))
+    Some((name, kube_object::is_singleton(&record.attributes)))
 }
 
 #[cfg(test)]

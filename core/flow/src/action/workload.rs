@@ -7,7 +7,8 @@ use std::{
 
 use honey_lowering::kubeconfig_address;
 use honey_model::{
-    Address, Diagnostic, Fault, Record, State, codes, kubernetes::DEFAULT_NAMESPACE, text::visible,
+    Address, Diagnostic, Fault, Record, State, codes, kube_object, kubernetes::DEFAULT_NAMESPACE,
+    text::visible,
 };
 use honey_ports::{
     CallContext,
@@ -69,7 +70,7 @@ pub(super) fn workloads(state: &State, instance: &str) -> Vec<Workload> {
         // The schedule that honey has there for itself says something too.
         let job = || object_of(address, record, &["Job", "CronJob"]);
         let (name, singleton) = workload(address, record).or_else(job)?;
-        let object = &record.attributes["object"];
+        let object = kube_object::object_of(&record.attributes);
         let labels = |place: &&str| object.pointer(place)?.as_object().filter(|all| !all.is_empty());
         let pair = |(key, value): (&String, &Value)| format!("{key}={}", value.as_str().unwrap_or_default());
         let selector = match name.kind.as_str() {

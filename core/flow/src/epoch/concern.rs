@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 
 use honey_lowering::{
-    spec::{KUBE_OBJECT, RECORD_SET},
+    spec::{KUBE_OBJECT, RECORD_SET, RecordSet},
     start_fence_sets,
 };
-use honey_model::{Address, MACHINE, State};
+use honey_model::{Address, MACHINE, State, kube_object};
 use honey_plan::{Action, Operation, Reason};
 use honey_rules::singleton;
 use serde_json::Value;
@@ -20,21 +20,24 @@ pub(crate) fn concerns<'a>(operations: impl IntoIterator<Item = &'a Operation>) 
 
 /// Whether it starts a singleton that does not run yet.
 pub(crate) fn starts_one(operation: &Operation) -> bool {
-    let ran = operation.prior.as_ref().is_some_and(|prior| singleton::runs(&prior["object"]));
+    let ran = operation.prior.as_ref().is_some_and(|prior| singleton::runs(kube_object::object_of(prior)));
     !ran && operation.desired.as_ref().is_some_and(|desired| singleton::is_running(&operation.kind, desired))
 }
 
 fn is_one(operation: &Operation) -> bool {
     let Some(desired) = &operation.desired else { return false };
     match operation.kind.as_str() {
-        KUBE_OBJECT if singleton::is_single_job(&desired["object"]) => {
+        KUBE_OBJECT if singleton::is_single_job(kube_object::object_of(desired)) => {
             // One that is replaced runs again.
             operation.prior.is_none() || operation.action == Action::Replace
         }
         KUBE_OBJECT => starts_one(operation),
         // Nobody is led anywhere by a new one.
         RECORD_SET if is_start_fence(operation) => changes_fence(operation),
-        RECORD_SET => operation.prior.as_ref().is_none_or(|prior| prior["values"] != desired["values"]),
+        RECORD_SET => operation
+            .prior
+            .as_ref()
+            .is_none_or(|prior| RecordSet::values_of(prior) != RecordSet::values_of(desired)),
         _ => false,
     }
 }
@@ -47,7 +50,7 @@ fn is_start_fence(operation: &Operation) -> bool {
 /// singletons back by it.
 fn changes_fence(operation: &Operation) -> bool {
     let (Some(prior), Some(desired)) = (&operation.prior, &operation.desired) else { return false };
-    is_start_fence(operation) && prior["values"] != desired["values"]
+    is_start_fence(operation) && RecordSet::values_of(prior) != RecordSet::values_of(desired)
 }
 
 /// Whether every machine of an instance that nothing is recorded of is made, so that none was found.
@@ -78,9 +81,9 @@ pub(crate) fn lost_all_machines<'a>(
 /// production.
 pub(crate) fn stops_one(operation: &Operation) -> bool {
     let (Some(prior), KUBE_OBJECT) = (&operation.prior, operation.kind.as_str()) else { return false };
-    let goes_on = |desired: &Value| singleton::runs(&desired["object"]);
-    let ran = singleton::is_moved(&prior["object"]) || prior["singleton"] == true;
-    ran && singleton::runs(&prior["object"]) && !operation.desired.as_ref().is_some_and(goes_on)
+    let goes_on = |desired: &Value| singleton::runs(kube_object::object_of(desired));
+    let ran = singleton::is_moved(kube_object::object_of(prior)) || kube_object::is_singleton(prior);
+    ran && singleton::runs(kube_object::object_of(prior)) && !operation.desired.as_ref().is_some_and(goes_on)
 }
 
 /// Whether the instance's own cluster has to say first that it is still the active one: before a singleton

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use honey_model::{
     Diagnostic, ImageReference, Revision, Severity, State, codes,
     image::short,
+    kube_object,
     text::{listed, visible},
 };
 use honey_plan::Plan;
@@ -25,8 +26,8 @@ pub(crate) fn remember(session: &Session, state: &mut State, plan: &Plan) -> boo
     if unkept.is_empty() && state.tags.is_empty() {
         return false;
     }
-    let planned = plan.operations.iter().filter_map(|one| one.desired.as_ref()?.get("object"));
-    let recorded = state.resources.values().filter_map(|record| record.attributes.get("object"));
+    let planned = plan.operations.iter().filter_map(|one| kube_object::object_in(one.desired.as_ref()?));
+    let recorded = state.resources.values().filter_map(|record| kube_object::object_in(&record.attributes));
     let used = images(planned.chain(recorded));
     // What a standby does not take, because it follows the active instance, replaces nothing.
     let all = state.tags.clone().into_iter().chain(unkept);

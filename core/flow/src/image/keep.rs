@@ -8,7 +8,7 @@ use std::{
 
 use futures::{StreamExt as _, stream};
 use honey_config::schema::Registry;
-use honey_model::{Address, Digest, Fault, FaultClass, ImageReference, State, image::Host};
+use honey_model::{Address, Digest, Fault, FaultClass, ImageReference, State, image::Host, kube_object};
 use honey_plan::Plan;
 use honey_ports::{Event, call::NoCheckpoint, capability::Capabilities};
 use honey_rules::images::places;
@@ -34,9 +34,9 @@ pub(crate) async fn keep(session: &Session, state: &State, plan: &Plan) {
         // One that cannot be read may need what would go.
         Err(fault) => return tell(format!("registries are not told which images to keep: {fault}")),
     };
-    let planned = plan.operations.iter().filter_map(|one| one.desired.as_ref()?.get("object"));
+    let planned = plan.operations.iter().filter_map(|one| kube_object::object_in(one.desired.as_ref()?));
     let new: BTreeSet<ImageReference> = planned.flat_map(exact).collect();
-    let recorded = state.resources.values().filter_map(|record| record.attributes.get("object"));
+    let recorded = state.resources.values().filter_map(|record| kube_object::object_in(&record.attributes));
     let earlier = revisions.iter().flat_map(|one| one.stack.objects.values()).map(|one| &one.object);
     let mut repositories: BTreeMap<String, (Keepers, BTreeSet<String>)> = BTreeMap::new();
     let is_keeper = |one: &&Arc<dyn Capabilities>| one.supports("image-keeper");

@@ -8,7 +8,8 @@ use honey_lowering::{
     stays,
 };
 use honey_model::{
-    Address, Begun, Found, Ownership, Record, State, kubernetes::ObjectIdentity, revision::is_job, value,
+    Address, Begun, Found, Ownership, Record, State, kube_object, kubernetes::ObjectIdentity,
+    revision::is_job, value,
 };
 use honey_plan::{Action, Operation};
 use serde_json::json;
@@ -26,7 +27,7 @@ pub(crate) fn remember(state: &mut State, ledger: &Ledger) {
         let Some(desired) = &operation.desired else { continue };
         let outputs = |earlier: &Address| state.resources.get(earlier).map(|record| &record.outputs);
         let applied = value::resolve(desired, &outputs);
-        let object = &applied.value["object"];
+        let object = kube_object::object_of(&applied.value);
         let Some(id) = ObjectIdentity::of(object, &|_, _| None).filter(|_| !is_job(object)) else { continue };
         if applied.unknown.is_empty() {
             let (kind, driver) = (operation.kind.clone(), operation.driver.clone());

@@ -2,7 +2,7 @@
 //! its address, but it is another object. The old one goes first, because both would do the same work. Pure.
 
 use honey_model::{
-    Record,
+    Record, kube_object,
     kubernetes::{ObjectIdentity, group_of, is_own_group},
 };
 use serde_json::Value;
@@ -10,7 +10,7 @@ use serde_json::Value;
 /// Why the recorded object has to be replaced; none where it is of the same group as the desired one, or stays for others.
 pub(super) fn moved(record: &Record, desired: &Value) -> Option<String> {
     let was = ObjectIdentity::from_id(&record.id).filter(|_| !record.keep && !record.adopted)?.group;
-    let group = group_of(desired["object"]["apiVersion"].as_str()?);
+    let group = group_of(kube_object::object_of(desired)["apiVersion"].as_str()?);
     // Kubernetes itself serves some objects in two groups.
     let is_same = was == group || is_own_group(&was) && is_own_group(group);
     (!is_same).then(|| format!("its kind was one of the API group {was}"))

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use honey_lowering::spec::RECORD_SET;
+use honey_lowering::spec::{RECORD_SET, RecordSet};
 use honey_model::{
     Address, Desired, Diagnostic, Found, MACHINE, Observation, Observed, Record, Resource, State, codes,
     text::listed,
@@ -42,7 +42,7 @@ pub(crate) fn shared(desired: &Desired, observed: &Observed, state: &State) -> V
     for wanted in desired.resources.values() {
         let Some(has) = left_at(wanted, observed, state) else { continue };
         if wanted.kind == RECORD_SET {
-            names.extend(wanted.desired["name"].as_str());
+            names.extend(RecordSet::name_of(&wanted.desired).as_str());
             had = has;
         } else if wanted.address.scope() == "shared" {
             let (origin, driver) = (&wanted.origin, &wanted.driver);

@@ -2,7 +2,7 @@
 
 use honey_lowering::spec::KUBE_OBJECT;
 use honey_model::{
-    Fault, Record,
+    Fault, Record, kube_object,
     kubernetes::{group_of, is_own_group},
 };
 use honey_ports::CallContext;
@@ -12,9 +12,9 @@ use crate::Session;
 
 /// Whether an object of somebody's own kind is wanted by another version than it was applied by.
 pub(super) fn is_wanted(record: &Record, desired: &Value) -> bool {
-    let was = &record.attributes["object"]["apiVersion"];
+    let was = &kube_object::object_of(&record.attributes)["apiVersion"];
     record.kind == KUBE_OBJECT
-        && *was != desired["object"]["apiVersion"]
+        && *was != kube_object::object_of(desired)["apiVersion"]
         && was.as_str().is_some_and(|was| !is_own_group(group_of(was)))
 }
 
@@ -27,7 +27,7 @@ pub(super) async fn served(
     context: &CallContext,
     record: &Record,
 ) -> Result<Option<Record>, Fault> {
-    let text = |field: &str| record.attributes["object"][field].as_str().unwrap_or_default();
+    let text = |field: &str| kube_object::object_of(&record.attributes)[field].as_str().unwrap_or_default();
     let (version, kind) = (text("apiVersion"), text("kind"));
     if record.kind != KUBE_OBJECT || is_own_group(group_of(version)) {
         return Ok(None);
@@ -44,7 +44,7 @@ pub(super) async fn served(
     });
     Ok(other.map(|other| {
         let mut record = record.clone();
-        record.attributes["object"]["apiVersion"] = json!(other);
+        kube_object::object_mut(&mut record.attributes)["apiVersion"] = json!(other);
         record
     }))
 }

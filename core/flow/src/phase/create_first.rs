@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use honey_lowering::{
     pod_of,
-    spec::{HOST, KUBE_OBJECT, RECORD_SET, SERVER},
+    spec::{HOST, KUBE_OBJECT, RECORD_SET, RecordSet, SERVER},
     start_fence_sets,
 };
 use honey_model::{
-    Address, CreateFirst, Desired, Observed, Record, Resource, State,
+    Address, CreateFirst, Desired, Observed, Record, Resource, State, kube_object,
     value::{self, items},
 };
 use honey_rules::{ingress, maybe_singleton::may_have_to_be, singleton::is_marked};
@@ -52,9 +52,9 @@ pub(crate) fn order(
     let old_objects = gone(state, desired, |address, record| {
         address.scope() == instance
             && record.kind == KUBE_OBJECT
-            && record.attributes["singleton"] != true
+            && !kube_object::is_singleton(&record.attributes)
             && !first.contains(address)
-            && may_go_on(&record.attributes["object"], has_traefik)
+            && may_go_on(kube_object::object_of(&record.attributes), has_traefik)
     });
     let names = wanted(desired, |one| is_name(&one.address, &one.kind));
     let objects = wanted(desired, |one| one.address.scope() == instance && one.kind == KUBE_OBJECT);
@@ -70,7 +70,7 @@ pub(crate) fn order(
         address.scope() == instance && start_fence_sets(instance).iter().any(|(set, _)| set == address)
     });
     let asking = wanted(desired, |one| {
-        one.address.scope() == instance && (one.kind == HOST || one.desired["singleton"] == true)
+        one.address.scope() == instance && (one.kind == HOST || kube_object::is_singleton(&one.desired))
     });
     let leaves = !servers.is_empty();
     let all = [
@@ -108,7 +108,10 @@ fn only_loses(one: &Resource, observed: &Observed) -> bool {
         return false;
     };
     let outputs = |other: &Address| observed.found(other).map(|found| &found.outputs);
-    let (wanted, there) = (value::resolve(&one.desired["values"], &outputs), &found.attributes["values"]);
+    let (wanted, there) = (
+        value::resolve(RecordSet::values_of(&one.desired), &outputs),
+        RecordSet::values_of(&found.attributes),
+    );
     let there: Vec<&Value> = there.as_array().into_iter().flatten().collect();
     wanted.is_complete() && wanted.value.as_array().into_iter().flatten().all(|value| there.contains(&value))
 }

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use honey_kinds::k3s_server::holds_data;
-use honey_lowering::spec::{self, DRIVER, PlannedEntry, SERVER, is_k3s};
+use honey_lowering::spec::{DRIVER, K3s, PlannedEntry, SERVER, is_k3s};
 use honey_model::{Address, Desired, Observed, State, value};
 use honey_plan::{Action, Operation, Plan, Reason};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::Session;
 
@@ -40,7 +40,7 @@ pub(crate) async fn decide(
             _ => None,
         };
         if let (Some(entry), Some(wanted)) = (entry, &mut operation.desired) {
-            wanted["entry"] = json!(entry);
+            K3s::set_entry(wanted, entry);
         }
         operation.reasons.push(reason);
     }
@@ -85,15 +85,15 @@ async fn cluster(
 impl Cluster {
     fn reason(&self, operation: &Operation) -> Option<Reason> {
         let address = &operation.address;
-        let was_whole = operation.prior.as_ref().is_some_and(|prior| prior["ready"] == true);
+        let was_whole = operation.prior.as_ref().and_then(K3s::ready_of) == Some(true);
         let has_others = self.nodes.iter().any(|other| other != address);
         match operation.action {
             Action::Create | Action::Replace => Some(self.entry(operation)),
             Action::Update | Action::Adopt if was_whole => {
                 let changes = |path: &str| operation.changes.iter().any(|change| change.path == path);
-                match changes("/version") {
+                match changes(K3s::VERSION_PATH) {
                     true => has_others.then_some(Reason::PodsLeave { all: false }),
-                    false => changes("/config").then_some(Reason::Restarts),
+                    false => changes(K3s::CONFIG_PATH).then_some(Reason::Restarts),
                 }
             }
             Action::Update | Action::Adopt if operation.kind != SERVER => None,
@@ -111,7 +111,7 @@ impl Cluster {
 }
 
 fn is_first(operation: &Operation) -> bool {
-    let wanted = |desired: &Value| serde_json::from_value::<spec::K3s>(desired.clone()).ok();
+    let wanted = |desired: &Value| serde_json::from_value::<K3s>(desired.clone()).ok();
     operation.desired.as_ref().and_then(wanted).is_some_and(|wanted| wanted.is_first())
 }
 

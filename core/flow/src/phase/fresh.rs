@@ -1,5 +1,6 @@
 //! A machine that stays and cannot be emptied over ssh gets a fresh system from its vendor.
 
+use honey_lowering::spec::K3s;
 use honey_model::{Diagnostic, FaultClass, State, codes};
 use honey_ports::Event;
 use honey_reach::boot::once_booted;
@@ -63,7 +64,7 @@ pub(crate) async fn where_silenced(
     }
     let then = format!("`honey destroy --provider {instance}` once more");
     let machines = nodes(session, instance).await?;
-    let stay = machines.iter().filter(|server| server.k3s["machine_stays"] == true);
+    let stay = machines.iter().filter(|server| K3s::machine_stays_of(&server.k3s));
     let done = futures::future::try_join_all(stay.map(async |server| {
         let message =
             format!("{instance}/{}: its vendor gives it a fresh system, unless it answers", server.name);

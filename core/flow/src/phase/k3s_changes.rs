@@ -1,7 +1,7 @@
 //! What k3s cannot change in a cluster that runs: known before the first server is restarted for it. Asks nobody.
 
 use honey_kinds::k3s_server::{has_other_registries, is_set_up};
-use honey_lowering::spec::{AGENT, SERVER, is_k3s};
+use honey_lowering::spec::{AGENT, K3s, SERVER, is_k3s};
 use honey_model::{
     Desired, Diagnostic, Found, Observed, Resource, State, codes,
     text::{listed, visible},
@@ -27,7 +27,7 @@ pub(crate) async fn is_switched(
         if encrypted(&applied) == wanted {
             continue;
         }
-        applied["settings"]["secrets_encryption"] = json!(wanted);
+        K3s::settings_mut(&mut applied)["secrets_encryption"] = json!(wanted);
         if is_set_up(&session.own.connections, &applied).await != Some(true) {
             return false;
         }
@@ -65,15 +65,15 @@ pub(crate) fn refuse_agent_first(
     let nodes = || desired.resources.values().filter(|one| one.address.scope() == instance);
     let left = nodes().filter(|one| one.kind == SERVER && !part.has(&one.address));
     let releases = left.filter_map(|server| {
-        let release = state.resources.get(&server.address)?.attributes["version"].as_str()?;
+        let release = K3s::version_of(&state.resources.get(&server.address)?.attributes)?;
         Some((minor(release)?, release))
     });
     let (has, runs) = releases.min()?;
     let mut agents = nodes().filter(|one| one.kind == AGENT && part.has(&one.address));
     let (agent, to) = agents.find_map(|agent| {
-        let to = agent.desired["version"].as_str()?;
+        let to = K3s::version_of(&agent.desired)?;
         let there =
-            observed.found(&agent.address).and_then(|found| minor(found.attributes["version"].as_str()?));
+            observed.found(&agent.address).and_then(|found| minor(K3s::version_of(&found.attributes)?));
         (minor(to)? > has && there != minor(to)).then_some((&agent.address, to))
     })?;
     let text = format!(
@@ -115,7 +115,7 @@ pub(crate) async fn other_registries(
     let mut names = Vec::new();
     for wanted in desired.resources.values().filter(|one| is_k3s(&one.kind)) {
         let record = state.resources.get(&wanted.address);
-        let is_honeys = record.is_some_and(|record| !record.attributes["mirrors"].is_null());
+        let is_honeys = record.is_some_and(|record| K3s::has_mirrors(&record.attributes));
         if wanted.address.scope() == instance
             && !is_honeys
             && let Some(found) = observed.found(&wanted.address)
@@ -148,20 +148,20 @@ fn servers<'a>(
 }
 
 fn encrypted(k3s: &Value) -> Option<bool> {
-    k3s["settings"]["secrets_encryption"].as_bool()
+    K3s::settings_of(k3s)["secrets_encryption"].as_bool()
 }
 
 /// Kubernetes skips no minor release, and reads nothing that a later one has written.
 fn release(servers: &[(&Resource, &Found)]) -> Option<Diagnostic> {
-    let wanted = servers.first()?.0.desired["version"].as_str()?;
+    let wanted = K3s::version_of(&servers.first()?.0.desired)?;
     // Servers that an upgrade has not come to yet say how far the cluster is.
     let releases = servers.iter().filter_map(|(_, found)| {
-        let release = found.attributes["version"].as_str()?;
+        let release = K3s::version_of(&found.attributes)?;
         Some((minor(release)?, release))
     });
     let (has, runs) = releases.min()?;
     let (to, runs) = (minor(wanted)?, visible(runs, 40));
-    let works = servers.iter().any(|(_, found)| found.attributes["ready"] == true);
+    let works = servers.iter().any(|(_, found)| K3s::ready_of(&found.attributes) == Some(true));
     let (text, help) = if to > has + 1 {
         let text = format!("k3s {wanted} skips a minor release: the cluster runs {runs}");
         let next = has + 1;
@@ -201,7 +201,7 @@ fn encryption(servers: &[(&Resource, &Found)], state: &State) -> Option<Diagnost
 
 /// By what pods of different nodes reach each other; none of what is no server.
 fn backend_of(k3s: &Value) -> Option<&str> {
-    let settings = k3s["settings"].as_object()?;
+    let settings = K3s::settings_of(k3s).as_object()?;
     let usual = if settings.get("private_network")? == true { "vxlan" } else { "wireguard-native" };
     Some(settings.get("flannel_backend").and_then(Value::as_str).unwrap_or(usual))
 }

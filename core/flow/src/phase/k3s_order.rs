@@ -1,12 +1,12 @@
 //! Lists of k3s' settings whose order means nothing: each stays as it was applied last. It stands in a file of the machine, and
 //! for another file k3s restarts. Pure.
 
-use honey_lowering::spec::is_k3s;
+use honey_lowering::spec::{K3s, is_k3s};
 use honey_model::{Desired, State};
 use serde_json::Value;
 
 /// Where they are in what is wanted of a server or agent.
-const LISTS: [&str; 2] = ["/settings/disable", "/taints"];
+const LISTS: [&str; 2] = [K3s::DISABLED_PATH, K3s::TAINTS_PATH];
 
 /// Wants each of them in the recorded order, where the entries are the same.
 pub(super) fn keep(desired: &mut Desired, state: &State) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_lowering::{
     digest_in_revision,
-    spec::{OF_MANIFESTS, is_k3s},
+    spec::{K3s, OF_MANIFESTS, is_k3s},
 };
 use honey_model::{Active, Address, Fault, Record, SecretName, State, value};
 use honey_ports::Secrets;
@@ -58,8 +58,7 @@ pub(crate) fn applied(state: &State) -> Applied<'_> {
 
 /// The secrets with which a machine asks registries. It has them in a file, which is compared as a whole.
 fn passwords(record: &Record) -> impl Iterator<Item = &str> {
-    let accounts = record.attributes["accounts"].as_object().filter(|_| is_k3s(&record.kind));
-    accounts.into_iter().flatten().filter_map(|(_, account)| account["password"].as_str())
+    K3s::passwords_of(&record.attributes).filter(|_| is_k3s(&record.kind))
 }
 
 /// Forgets values of manifests that neither an instance nor one of the kept revisions was applied with, and old values of

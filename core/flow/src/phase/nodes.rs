@@ -3,7 +3,7 @@
 //! letting in a server or an agent that leaves until it has left. A node keeps the name that it has. Changes only the desired
 //! state.
 
-use honey_lowering::spec::{AGENT, FIREWALL, HOST, HOST_FIREWALL, SERVER, is_k3s};
+use honey_lowering::spec::{AGENT, FIREWALL, HOST, HOST_FIREWALL, Host, K3s, SERVER, is_k3s};
 use honey_model::{Address, Desired, Observed, State};
 use serde_json::Value;
 
@@ -37,21 +37,16 @@ pub(crate) fn keep_names(instance: &str, desired: &mut Desired, observed: &Obser
         [SERVER, AGENT].into_iter().any(|kind| observed.found(&k3s(kind)).is_some())
     };
     for (address, wanted) in &mut desired.resources {
-        let named = state.resources.get(address).map(|record| &record.attributes["hostname"]);
-        let is_honeys = named == Some(&wanted.desired["hostname"]);
-        if wanted.kind == HOST
-            && address.scope() == instance
-            && !is_honeys
-            && is_node(address)
-            && let Some(settings) = wanted.desired.as_object_mut()
-        {
-            settings.remove("hostname");
+        let named = state.resources.get(address).map(|record| Host::hostname_of(&record.attributes));
+        let is_honeys = named == Some(Host::hostname_of(&wanted.desired));
+        if wanted.kind == HOST && address.scope() == instance && !is_honeys && is_node(address) {
+            Host::remove_hostname(&mut wanted.desired);
         }
     }
 }
 
 fn restarts(found: &Value, wanted: &Value) -> bool {
-    ["version", "config"].iter().any(|field| found[field] != wanted[field])
+    K3s::version_of(found) != K3s::version_of(wanted) || K3s::config_of(found) != K3s::config_of(wanted)
 }
 
 #[cfg(test)]

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
-use honey_model::{Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, value};
+use honey_model::{
+    Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, kube_object, value,
+};
 use honey_plan::{Part, Selection};
 use honey_rules::{
     active_only::{is_changed_migration, is_new_migration},
@@ -143,7 +145,7 @@ fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
     let mut waiting: Vec<&Resource> =
         part.observed().iter().filter_map(|address| desired.resources.get(address)).collect();
     waiting.retain(|one| {
-        let object = one.desired.get("object");
+        let object = kube_object::object_in(&one.desired);
         object.is_some_and(|object| part.selection().selects(&one.address) || !places(object).is_empty())
     });
     let mut seen: BTreeSet<&Address> = BTreeSet::new();
@@ -152,7 +154,7 @@ fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
         for before in resource.after.iter().filter_map(|address| desired.resources.get(address)) {
             if seen.insert(&before.address) {
                 waiting.push(before);
-                let (address, object) = (&before.address, &before.desired["object"]);
+                let (address, object) = (&before.address, kube_object::object_of(&before.desired));
                 if is_new_migration(state, address, object) || is_changed_migration(state, address, object) {
                     due.push(address.clone());
                 }
@@ -166,11 +168,12 @@ fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
 fn refers(resource: &Resource) -> Vec<Address> {
     let mut all = Vec::new();
     // What a Secret is made from is the Secret's matter: where it is as wanted, that is as recorded.
-    let own = resource.desired.as_object().into_iter().flatten().filter(|(name, _)| *name != "uses");
+    let own =
+        resource.desired.as_object().into_iter().flatten().filter(|(name, _)| *name != kube_object::USES);
     for (_, value) in own {
         value::visit_references(value, &mut |reference| all.push(reference.address));
     }
-    if let Some(uses) = resource.desired.get("uses").and_then(|uses| uses.as_object()) {
+    if let Some(uses) = kube_object::uses_of(&resource.desired) {
         let folder = resource.address.as_str().rsplitn(3, '/').nth(2).unwrap_or_default();
         all.extend(uses.keys().filter_map(|source| Address::new(&format!("{folder}/{source}")).ok()));
     }
@@ -179,8 +182,10 @@ fn refers(resource: &Resource) -> Vec<Address> {
 
 /// Images of the part that have a stand-in.
 fn images_of(desired: &Desired, part: &Part) -> BTreeSet<String> {
-    let objects =
-        part.observed().iter().filter_map(|address| desired.resources.get(address)?.desired.get("object"));
+    let objects = part
+        .observed()
+        .iter()
+        .filter_map(|address| kube_object::object_in(&desired.resources.get(address)?.desired));
     let images = objects.flat_map(places).filter_map(|place| original(&place.text).map(str::to_owned));
     images.collect()
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use honey_config::schema::WebAccess;
 use honey_lowering as lower;
+use honey_lowering::spec::Network;
 use honey_model::{Active, Address, Desired, Diagnostic, Fault, MACHINE, Resource, Severity, State, codes};
 use honey_ports::{Target, capability::EdgeRanges};
 use serde_json::Value;
@@ -119,7 +120,7 @@ fn networks_in_use(desired: &Desired, state: &State) -> Vec<Address> {
     let named: BTreeSet<&str> = named.filter_map(Value::as_str).collect();
     let is_named = |record: &honey_model::Record| {
         named.contains(record.id.as_str())
-            || record.attributes["name"].as_str().is_some_and(|name| named.contains(name))
+            || Network::name_of(&record.attributes).as_str().is_some_and(|name| named.contains(name))
     };
     let made =
         state.resources.iter().filter(|(_, record)| record.kind == lower::spec::NETWORK && is_named(record));

@@ -3,10 +3,13 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use honey_lowering::{Node, kubeconfig_address, nodes, size, spec::HOST};
+use honey_lowering::{
+    Node, kubeconfig_address, nodes, size,
+    spec::{HOST, Host},
+};
 use honey_model::{Address, Desired, Diagnostic, MACHINE, Observed, State, codes, text::visible};
 use honey_ports::{CallContext, host::K3sRole};
-use honey_reach::connect::{Machine, SshSettings};
+use honey_reach::connect::Machine;
 use honey_rules::{
     images::places,
     lease,
@@ -109,8 +112,7 @@ async fn of_host(
     desired: &Desired,
     observed: &Observed,
 ) -> Option<String> {
-    let ssh = desired.resources.get(host)?.desired["ssh"].clone();
-    let ssh: SshSettings = serde_json::from_value(ssh).unwrap_or_default();
+    let ssh = Host::ssh_of(&desired.resources.get(host)?.desired);
     let machine: Machine = serde_json::from_value(observed.found(machine)?.outputs.clone()).ok()?;
     let facts = session.ports.facts.known(&machine.target(&ssh)?).await?;
     Some(architecture(&facts.architecture).to_owned()).filter(|known| !known.is_empty())

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_lowering::spec::RECORD_SET;
+use honey_lowering::spec::{RECORD_SET, RecordSet};
 use honey_model::{
     Address, Desired, Diagnostic, Observation, Observed, Ownership, Record, Resource, State, codes,
 };
@@ -14,12 +14,12 @@ pub(crate) fn refuse_two(desired: &Desired) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     let mut names: BTreeMap<_, Vec<&Resource>> = BTreeMap::new();
     for set in desired.resources.values().filter(|one| one.kind == RECORD_SET) {
-        let (zone, name) = (&set.desired["zone"], &set.desired["name"]);
+        let (zone, name) = (RecordSet::zone_of(&set.desired), RecordSet::name_of(&set.desired));
         let Some(name) = zone.as_str().zip(name.as_str()) else { continue };
         let others = names.entry((set.driver.as_str(), name)).or_default();
         if let Some(other) = others.iter().find(|other| exclude(&other.desired, &set.desired)) {
             let text = format!("{} and {} cannot both have the name {}", other.address, set.address, name.1);
-            let record_type = &set.desired["type"];
+            let record_type = RecordSet::type_of(&set.desired);
             let leads = ["A", "AAAA", "CNAME"].iter().any(|one| record_type == one);
             let help = if leads {
                 format!("take it out of `{}` or of `{}`", other.origin, set.origin)
@@ -58,7 +58,7 @@ pub(crate) fn succeed(desired: &mut Desired, observed: &mut Observed, state: &St
         }
         let is_in_the_way = |(_, record): &&(&Address, &Record)| {
             record.driver == wanted.driver
-                && record.attributes["name"] == wanted.desired["name"]
+                && RecordSet::name_of(&record.attributes) == RecordSet::name_of(&wanted.desired)
                 && exclude(&record.attributes, &wanted.desired)
         };
         let before: Vec<Address> =
@@ -72,7 +72,7 @@ pub(crate) fn succeed(desired: &mut Desired, observed: &mut Observed, state: &St
 
 /// Whether two sets of one name exclude each other.
 fn exclude(one: &Value, other: &Value) -> bool {
-    let (one, other) = (&one["type"], &other["type"]);
+    let (one, other) = (RecordSet::type_of(one), RecordSet::type_of(other));
     let is_address = |kind: &Value| kind == "A" || kind == "AAAA";
     one == other || (one == "CNAME" && is_address(other)) || (is_address(one) && other == "CNAME")
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use honey_lowering::spec::KUBE_OBJECT;
-use honey_model::{Address, Desired, Record, State};
+use honey_model::{Address, Desired, Record, State, kube_object};
 use serde_json::Value;
 
 /// Has each Service come after those that go and hold what it wants. `disabled` are the parts that k3s runs without.
@@ -18,14 +18,16 @@ pub(crate) fn succeed(instance: &str, desired: &mut Desired, state: &State, disa
     };
     let going = state.resources.iter().filter(goes);
     let going: Vec<(Address, BTreeSet<String>)> = going
-        .map(|(address, record)| (address.clone(), claims(&record.attributes["object"], on_nodes)))
+        .map(|(address, record)| {
+            (address.clone(), claims(kube_object::object_of(&record.attributes), on_nodes))
+        })
         .filter(|(_, claims)| !claims.is_empty())
         .collect();
     if going.is_empty() {
         return;
     }
     for wanted in desired.resources.values_mut().filter(|one| one.kind == KUBE_OBJECT) {
-        let own = claims(&wanted.desired["object"], on_nodes);
+        let own = claims(kube_object::object_of(&wanted.desired), on_nodes);
         let before = going.iter().filter(|(_, other)| !own.is_disjoint(other));
         wanted.instead_of.extend(before.map(|(address, _)| address.clone()));
     }

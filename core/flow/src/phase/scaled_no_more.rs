@@ -2,7 +2,7 @@
 //! once more. Changes only the desired state.
 
 use honey_lowering::spec::KUBE_OBJECT;
-use honey_model::{Address, Desired, Record, State};
+use honey_model::{Address, Desired, Record, State, kube_object};
 use honey_rules::autoscaler::{is_one, targets};
 
 /// Has each workload come after autoscalers of it that go.
@@ -10,13 +10,14 @@ pub(crate) fn succeed(instance: &str, desired: &mut Desired, state: &State) {
     let goes = |(address, record): &(&Address, &Record)| {
         address.scope() == instance
             && record.kind == KUBE_OBJECT
-            && is_one(&record.attributes["object"])
+            && is_one(kube_object::object_of(&record.attributes))
             && !(record.keep || record.adopted || desired.resources.contains_key(*address))
     };
     let going: Vec<(&Address, &Record)> = state.resources.iter().filter(goes).collect();
     for wanted in desired.resources.values_mut().filter(|one| one.kind == KUBE_OBJECT) {
-        let object = &wanted.desired["object"];
-        let before = going.iter().filter(|(_, record)| targets(&record.attributes["object"], object));
+        let object = kube_object::object_of(&wanted.desired);
+        let before =
+            going.iter().filter(|(_, record)| targets(kube_object::object_of(&record.attributes), object));
         wanted.instead_of.extend(before.map(|(address, _)| (*address).clone()));
     }
 }

@@ -1,7 +1,7 @@
 //! Where the stack has a secret of the configuration, and which part of what a cluster has there is that secret. Pure.
 
 use honey_config::{Config, Part, Template};
-use honey_lowering::spec::KUBE_SECRET;
+use honey_lowering::spec::{KUBE_SECRET, KubeSecret};
 use honey_model::{
     Address, Desired, Secret, State,
     value::{as_secret, visit_secrets},
@@ -48,14 +48,13 @@ pub(crate) fn places(config: &Config, name: &str) -> Vec<SecretUse> {
 pub(crate) fn brought(desired: &Desired, name: &str) -> Vec<SecretUse> {
     let mut places = Vec::new();
     for secret in desired.resources.values().filter(|wanted| wanted.kind == KUBE_SECRET) {
-        let text = |field: &str| secret.desired[field].as_str().unwrap_or_default().to_owned();
-        for (key, value) in secret.desired["data"].as_object().into_iter().flatten() {
+        for (key, value) in KubeSecret::data_of(&secret.desired).as_object().into_iter().flatten() {
             let parts = value["$concat"].as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
             let Some(at) = parts.iter().position(|part| as_secret(part) == Some(name)) else { continue };
             let around = written(&parts[..at]).zip(written(&parts[at + 1..]));
             places.push(SecretUse {
-                namespace: text("namespace"),
-                secret: text("name"),
+                namespace: KubeSecret::namespace_of(&secret.desired).unwrap_or_default().to_owned(),
+                secret: KubeSecret::name_of(&secret.desired).unwrap_or_default().to_owned(),
                 key: key.clone(),
                 around,
             });
@@ -102,7 +101,9 @@ impl SecretUse {
         let record = address.ok().and_then(|address| state.resources.get(&address));
         let Some(record) = record.filter(|_| !self.is_alone()) else { return true };
         let mut has_it = false;
-        visit_secrets(&record.attributes["data"][&self.key], &mut |other, _| has_it |= other == name);
+        visit_secrets(&KubeSecret::data_of(&record.attributes)[&self.key], &mut |other, _| {
+            has_it |= other == name;
+        });
         has_it
     }
 

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use honey_lowering as lower;
-use honey_lowering::spec::{AGENT, is_k3s, kind_of};
+use honey_lowering::spec::{AGENT, K3s, is_k3s, kind_of};
 use honey_model::{
     Address, Code, Desired, Diagnostic, Fault, Found, MACHINE, Observed, Ownership, Record, State, codes,
     value,
@@ -140,7 +140,7 @@ pub(crate) async fn successor(
     let found = outputs.remove(&address).filter(|(id, _)| *id != gone.machine_id);
     Ok(found.map(|(machine_id, about)| {
         let machine: Machine = serde_json::from_value(about).unwrap_or_default();
-        let ssh = serde_json::from_value(gone.k3s["ssh"].clone()).unwrap_or_default();
+        let ssh = K3s::ssh_of(&gone.k3s);
         let target = machine.target(&ssh).unwrap_or_else(|| gone.target.clone());
         Server { machine, machine_id, target, ..gone.clone() }
     }))
@@ -164,7 +164,7 @@ async fn known(session: &Session, instance: &str) -> Result<(Vec<Server>, Option
         let Some((id, about)) = outputs.get(&node.machine(instance)) else { continue };
         let machine: Machine = serde_json::from_value(about.clone()).unwrap_or_default();
         let wanted = desired.resources.get(&node.k3s(instance));
-        let ssh = wanted.and_then(|wanted| serde_json::from_value(wanted.desired["ssh"].clone()).ok());
+        let ssh = wanted.map(|wanted| K3s::ssh_of(&wanted.desired));
         let Some(target) = machine.target(&ssh.unwrap_or_default()) else { continue };
         let known = |address: &Address| outputs.get(address).map(|(_, about)| about);
         let k3s = wanted.map(|wanted| value::resolve(&wanted.desired, &known).value).unwrap_or_default();
@@ -188,7 +188,7 @@ fn leaving(state: &State, instance: &str, configured: &[lower::Node]) -> Vec<Ser
     let server = |(address, record): (&Address, &Record)| {
         let on = state.resources.get(&Address::of(&[instance, MACHINE, address.name()]))?;
         let machine: Machine = serde_json::from_value(on.outputs.clone()).unwrap_or_default();
-        let ssh = serde_json::from_value(record.attributes["ssh"].clone()).unwrap_or_default();
+        let ssh = K3s::ssh_of(&record.attributes);
         Some(Server {
             name: address.name().to_owned(),
             role: if record.kind == AGENT { K3sRole::Agent } else { K3sRole::Server },

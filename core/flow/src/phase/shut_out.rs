@@ -4,17 +4,14 @@
 use std::net::Ipv4Addr;
 
 use honey_config::schema::{ApiAccess, Firewall};
-use honey_lowering::spec::{HOST_FIREWALL, SERVER};
+use honey_lowering::spec::{HOST_FIREWALL, HostFirewall, SERVER};
 use honey_model::{
     Address, Desired, Diagnostic, MACHINE, Observation, Observed, codes,
     network::{EVERYONE, is_within, network},
     text::{listed, visible},
 };
 use honey_ports::host::{Facts, FirewallRule};
-use honey_reach::{
-    connect::{Machine, SshSettings},
-    kubeconfig::API_PORT,
-};
+use honey_reach::{connect::Machine, kubeconfig::API_PORT};
 
 use crate::Session;
 
@@ -36,7 +33,7 @@ pub(crate) async fn check(
         let machine = Address::of(&[instance, MACHINE, firewall.address.name()]);
         let Some(found) = observed.found(&machine) else { continue };
         let Ok(machine) = serde_json::from_value::<Machine>(found.outputs.clone()) else { continue };
-        let ssh: SshSettings = serde_json::from_value(firewall.desired["ssh"].clone()).unwrap_or_default();
+        let ssh = HostFirewall::ssh_of(&firewall.desired);
         let Some(target) = machine.target(&ssh) else { continue };
         let Some(facts) = session.ports.facts.known(&target).await else { continue };
         hosts.push((firewall.address.name(), facts));

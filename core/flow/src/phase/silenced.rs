@@ -1,6 +1,6 @@
 //! An instance that a failover switched off as the active one: switched on as it is, it would start its singletons.
 
-use honey_lowering::spec::is_k3s;
+use honey_lowering::spec::{K3s, is_k3s};
 use honey_model::{Diagnostic, Fault, FaultClass, Observed, State, codes};
 
 use crate::Session;
@@ -31,7 +31,9 @@ pub(crate) fn refuse_start(state: &State, instance: &str, observed: &Observed) -
     let servers = observed.resources.keys().filter(|address| {
         address.scope() == instance && address.as_str().split('/').nth(1).is_some_and(is_k3s)
     });
-    let stands = |address| observed.found(address).is_some_and(|found| found.attributes["ready"] == false);
+    let stands = |address| {
+        observed.found(address).is_some_and(|found| K3s::ready_of(&found.attributes) == Some(false))
+    };
     servers.into_iter().any(stands).then(|| {
         Diagnostic::error(codes::WOULD_START_SINGLETONS, describe(instance, *epoch))
             .with_help(way_out(instance))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use honey_model::{Address, Fault, Record, State};
+use honey_model::{Address, Fault, Record, State, kube_object};
 use honey_ports::{
     CallContext,
     cluster::{Cluster, ObjectName, Readiness},
@@ -231,7 +231,7 @@ pub(crate) fn instances_of_one<'a>(state: &'a State, object: &Value) -> impl Ite
         format!("/kube/{namespace}/{}/{}", name.kind, name.name)
     });
     let is_one = move |(address, record): &(&Address, &Record)| {
-        record.attributes["singleton"] == true
+        kube_object::is_singleton(&record.attributes)
             && address.as_str().strip_prefix(address.scope()) == path.as_deref()
     };
     state.resources.iter().filter(is_one).map(|(address, _)| address.scope())

@@ -10,6 +10,7 @@ use honey_lowering::{
 };
 use honey_model::{
     Address, Desired, Diagnostic, Fault, Found, Observation, Observed, Record, Resource, State, codes,
+    kube_object,
 };
 use honey_plan::{Operation, Part};
 use honey_rules::singleton::{is_marked, is_running, runs};
@@ -97,8 +98,9 @@ pub(crate) fn one_after_another(instance: &str, desired: &mut Desired, state: &S
 /// What is no singleton any more is changed once the cluster's guard knows it: until then the guard refuses it.
 pub(crate) fn after_the_guard(instance: &str, desired: &mut Desired, state: &State) {
     let is_one_no_more = |(address, wanted): &(&Address, &mut Resource)| {
-        let was_one = state.resources.get(*address).is_some_and(|one| one.attributes["singleton"] == true);
-        was_one && wanted.desired["singleton"] == false
+        let was_one =
+            state.resources.get(*address).is_some_and(|one| kube_object::is_singleton(&one.attributes));
+        was_one && kube_object::singleton_of(&wanted.desired) == Some(false)
     };
     let known: Vec<Address> = desired.resources.keys().cloned().collect();
     for (_, wanted) in desired.resources.iter_mut().filter(is_one_no_more) {

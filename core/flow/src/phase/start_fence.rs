@@ -6,9 +6,13 @@ use std::time::Duration;
 
 use honey_config::Config;
 use honey_lowering::{
-    FenceStatus, Wording, spec::HOST, start_fence_address, start_fence_name, start_fence_sets,
+    FenceStatus, Wording,
+    spec::{HOST, Host, RecordSet},
+    start_fence_address, start_fence_name, start_fence_sets,
 };
-use honey_model::{Active, Address, Diagnostic, Fault, FaultClass, Record, Severity, State, codes};
+use honey_model::{
+    Active, Address, Diagnostic, Fault, FaultClass, Record, Severity, State, codes, kube_object,
+};
 use honey_ports::{
     Event,
     capability::{RecordSwap, SwapError},
@@ -26,7 +30,7 @@ const ANSWER_LIMIT: Duration = Duration::from_mins(1);
 /// addresses alone, which not every name server tells.
 pub(crate) fn is_asked(state: &State, instance: &str) -> bool {
     let mut hosts = state.resources.iter().filter(|(address, record)| {
-        address.scope() == instance && record.kind == HOST && record.attributes["start_fence"].is_null()
+        address.scope() == instance && record.kind == HOST && !Host::has_start_fence(&record.attributes)
     });
     let mut sets = start_fence_sets(instance).into_iter();
     sets.all(|(address, _)| state.resources.contains_key(&address)) && hosts.next().is_none()
@@ -49,7 +53,7 @@ pub(crate) fn hint(config: &Config, state: &State, active: &Active, instance: &s
         return None;
     }
     let is_singleton = |(address, record): (&Address, &Record)| {
-        address.scope() == leader && record.attributes["singleton"] == true
+        address.scope() == leader && kube_object::is_singleton(&record.attributes)
     };
     let has_singleton = state.resources.iter().any(is_singleton);
     has_singleton.then(|| Diagnostic { severity: Severity::Note, ..missing(leader).at("dns.start-fence") })
@@ -134,7 +138,7 @@ async fn found(session: &Session, instance: &str) -> Result<Raising, Fault> {
 fn ups(state: &State, instance: &str) -> Vec<bool> {
     let is_up = |(address, wording): (Address, Wording)| {
         let record = state.resources.get(&address)?;
-        Some(record.attributes["values"] == json!([wording.value(FenceStatus::Fenced)]))
+        Some(*RecordSet::values_of(&record.attributes) == json!([wording.value(FenceStatus::Fenced)]))
     };
     start_fence_sets(instance).into_iter().filter_map(is_up).collect()
 }
@@ -213,8 +217,8 @@ async fn note(session: &Session, instance: &str, made: &[RecordSwap]) -> Result<
         let swap = made.iter().find(|swap| swap.record_type == wording.record_type());
         let (Some(record), Some(swap)) = (state.resources.get_mut(&address), swap) else { continue };
         let values = json!(swap.set);
-        is_new |= record.attributes["values"] != values;
-        record.attributes["values"] = values;
+        is_new |= *RecordSet::values_of(&record.attributes) != values;
+        *RecordSet::values_mut(&mut record.attributes) = values;
     }
     if is_new { session.ports.store.save(&mut state).await } else { Ok(()) }
 }
@@ -233,7 +237,7 @@ pub(crate) async fn try_to_lower(session: &Session, instance: &str) {
 fn changes(state: &State, instance: &str, says: FenceStatus) -> Vec<RecordSwap> {
     let change = |(address, wording): (Address, Wording)| {
         Some(RecordSwap {
-            name: state.resources.get(&address)?.attributes["name"].as_str()?.to_owned(),
+            name: RecordSet::name_of(&state.resources.get(&address)?.attributes).as_str()?.to_owned(),
             record_type: wording.record_type().to_owned(),
             expect: vec![wording.value(says.other()).to_owned()],
             set: vec![wording.value(says).to_owned()],

@@ -5,7 +5,10 @@
 use std::{collections::BTreeSet, net::IpAddr};
 
 use honey_config::schema::Dns;
-use honey_lowering::{full_name, spec::RECORD_SET};
+use honey_lowering::{
+    full_name,
+    spec::{RECORD_SET, RecordSet},
+};
 use honey_model::{
     Address, Desired, Diagnostic, Fault, Found, MACHINE, Observation, Observed, Record, State, codes,
 };
@@ -63,14 +66,14 @@ pub(crate) fn seen(observed: &Observed, desired: &Desired) -> Vec<Diagnostic> {
     let mut strays: Vec<Stray> = Vec::new();
     for wanted in desired.resources.values().filter(|wanted| wanted.kind == RECORD_SET) {
         let Some(Observation::Found(found)) = observed.resources.get(&wanted.address) else { continue };
-        let name = wanted.desired["name"].as_str().unwrap_or_default();
+        let name = RecordSet::name_of(&wanted.desired).as_str().unwrap_or_default();
         let others = found.outputs.get("others").and_then(|others| others.as_array());
         for line in others.into_iter().flatten().filter_map(|other| other.as_str()) {
             let (record_type, value) = line.split_once(' ').unwrap_or((line, ""));
             let managed = desired.resources.values().any(|other| {
                 other.kind == RECORD_SET
-                    && other.desired["name"] == name
-                    && other.desired["type"] == record_type
+                    && RecordSet::name_of(&other.desired) == name
+                    && RecordSet::type_of(&other.desired) == record_type
             });
             if managed || !leads(name, record_type, value) {
                 continue;
@@ -101,7 +104,7 @@ pub(crate) fn is_taken(address: &Address, record: &Record, found: &Found, state:
         Some(text.parse::<IpAddr>().map_or_else(|_| text.to_owned(), |address| address.to_string()))
     };
     let leads_to = |attributes: &Value| -> BTreeSet<String> {
-        attributes["values"].as_array().into_iter().flatten().filter_map(plain).collect()
+        RecordSet::values_of(attributes).as_array().into_iter().flatten().filter_map(plain).collect()
     };
     let machines = state.resources.values().filter(|one| one.kind == MACHINE);
     let mut known = leads_to(&record.attributes);

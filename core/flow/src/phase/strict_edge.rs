@@ -2,7 +2,7 @@
 //! lets go of the mode. Pure.
 
 use honey_config::Config;
-use honey_lowering::spec::{SERVED_CERTIFICATE, STRICT, ZONE_SETTINGS};
+use honey_lowering::spec::{SERVED_CERTIFICATE, ZONE_SETTINGS, ZoneSettings};
 use honey_model::{Address, Desired, Diagnostic, Observed, Record, Resource, State, codes};
 use serde_json::Value;
 
@@ -17,9 +17,9 @@ pub(crate) fn too_early(config: &Config, desired: &Desired, observed: &Observed)
         let found = observed.found(&one.address);
         one.kind == ZONE_SETTINGS
             && one.address.scope() == "shared"
-            && one.desired["zone"] == dns.zone.as_str()
-            && one.desired["ssl"] == STRICT
-            && found.is_some_and(|found| found.attributes["ssl"] != STRICT)
+            && ZoneSettings::zone_of(&one.desired) == dns.zone.as_str()
+            && ZoneSettings::is_strict(&one.desired)
+            && found.is_some_and(|found| !ZoneSettings::is_strict(&found.attributes))
     };
     let origin = &desired.resources.values().find(changes)?.origin;
     let text = "the edge would take valid certificates alone, whether or not the servers have one";
@@ -49,12 +49,13 @@ pub(crate) fn bared(config: &Config, instance: &str, desired: &Desired, state: &
 pub(crate) fn left(desired: &Desired, state: &State) -> Option<Diagnostic> {
     let wanted = || desired.resources.values();
     let is_left = |(address, record): &(&Address, &Record)| {
-        let is_set =
-            |zone: &Value| wanted().any(|one| one.kind == ZONE_SETTINGS && one.desired["zone"] == *zone);
+        let is_set = |zone: &Value| {
+            wanted().any(|one| one.kind == ZONE_SETTINGS && ZoneSettings::zone_of(&one.desired) == zone)
+        };
         address.scope() == "dns"
             && record.kind == ZONE_SETTINGS
-            && record.attributes["ssl"] == STRICT
-            && !is_set(&record.attributes["zone"])
+            && ZoneSettings::is_strict(&record.attributes)
+            && !is_set(ZoneSettings::zone_of(&record.attributes))
     };
     let (address, _) = state.resources.iter().find(is_left)?;
     if !wanted().any(|one| one.address.scope() == "dns") {

@@ -1,7 +1,7 @@
 //! A certificate for the public names that nothing of the stack shows. Pure.
 
 use honey_config::Config;
-use honey_lowering::spec::{EVERYWHERE, SERVED_CERTIFICATE};
+use honey_lowering::spec::{SERVED_CERTIFICATE, ServedCertificate};
 use honey_model::{Desired, Diagnostic, Observed, codes, kubernetes::group_of};
 use honey_rules::certificate::TRAEFIK_RESOLVER;
 use serde_json::Value;
@@ -24,8 +24,8 @@ pub(crate) fn is_awaited(desired: &Desired, observed: &Observed) -> bool {
     desired.resources.values().find(|one| one.kind == SERVED_CERTIFICATE).is_some_and(|served| {
         // An ingress controller may have one that the stack does not know of.
         let found = observed.found(&served.address);
-        let is_served = found.is_some_and(|one| one.attributes["served"] == EVERYWHERE);
-        !is_served && served.desired["comes_with_names"] != true
+        let is_served = found.is_some_and(|one| ServedCertificate::is_everywhere(&one.attributes));
+        !is_served && !ServedCertificate::comes_with_names_of(&served.desired)
     })
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use honey_model::{
-    Address, Diagnostic, ImageReference, RecordedStack, Revision, codes,
+    Address, Diagnostic, ImageReference, RecordedStack, Revision, codes, kube_object,
     text::{listed, visible},
 };
 use honey_plan::Plan;
@@ -72,7 +72,7 @@ fn secrets(number: u64, left: &[Address]) -> Option<Diagnostic> {
 /// Images that pods are started with anew and of which nobody says that they are still there.
 async fn gone(session: &Session, plan: &Plan) -> Vec<String> {
     let images = |side: Option<&serde_json::Value>| -> BTreeSet<String> {
-        let object = side.and_then(|side| side.get("object"));
+        let object = side.and_then(kube_object::object_in);
         object.into_iter().flat_map(places).map(|place| place.text).collect()
     };
     let mut started = BTreeSet::new();

@@ -1,7 +1,7 @@
 //! Names that lead visitors to IPv6 addresses at which no server answers. Pure.
 
 use honey_config::Config;
-use honey_lowering::spec::RECORD_SET;
+use honey_lowering::spec::{RECORD_SET, RecordSet};
 use honey_model::{Desired, Diagnostic, Observation, Observed, Resource, codes};
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ pub(crate) fn check(
         let found = observed.resources.get(&one.address);
         one.address.scope() == "dns"
             && one.kind == RECORD_SET
-            && one.desired["type"] == "AAAA"
+            && RecordSet::type_of(&one.desired) == "AAAA"
             && matches!(found, Some(Observation::Absent | Observation::Deferred(_)))
     };
     let listens_on_host = |object: &Value| {

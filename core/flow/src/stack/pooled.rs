@@ -1,9 +1,10 @@
 //! Migrations that would reach their database through a pooler which keeps no session: their tools need one. Which addresses
 //! a migration gets, what the schema of the plugin that made a database says of them, and what follows. Pure.
 
-use honey_lowering::keys_used_by_pods;
+use honey_lowering::{keys_used_by_pods, spec::KubeSecret};
 use honey_model::{
-    Address, Desired, Diagnostic, Severity, codes, revision::is_job, text::visible, value::visit_references,
+    Address, Desired, Diagnostic, Severity, codes, kube_object, revision::is_job, text::visible,
+    value::visit_references,
 };
 use honey_plan::{Action, Operation, Schemas};
 use honey_rules::active_only;
@@ -27,7 +28,8 @@ pub(super) enum Endpoint {
 /// The migrations that these operations run.
 pub(super) fn migrations(operations: &[Operation]) -> impl Iterator<Item = &Value> {
     let runs = |operation: &&Operation| matches!(operation.action, Action::Create | Action::Replace);
-    let objects = operations.iter().filter(runs).filter_map(|one| one.desired.as_ref()?.get("object"));
+    let objects =
+        operations.iter().filter(runs).filter_map(|one| kube_object::object_in(one.desired.as_ref()?));
     objects.filter(|object| is_job(object) && active_only::is_marked(object))
 }
 
@@ -103,8 +105,9 @@ pub(super) fn given<'a>(
             }
             continue;
         };
-        let data = made.desired.get("data").or_else(|| made.desired.pointer("/object/data"));
-        for (key, value) in data.and_then(Value::as_object).into_iter().flatten() {
+        let data = KubeSecret::data_of(&made.desired).as_object();
+        let data = data.or_else(|| kube_object::object_of(&made.desired)["data"].as_object());
+        for (key, value) in data.into_iter().flatten() {
             if keys.as_ref().is_some_and(|keys| !keys.contains(key)) {
                 continue;
             }

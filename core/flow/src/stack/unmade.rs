@@ -8,7 +8,7 @@ use std::{
 
 use honey_lowering::{kubeconfig_address, pod_of, used_by_pods};
 use honey_model::{
-    Address, Desired, Diagnostic, State, codes,
+    Address, Desired, Diagnostic, State, codes, kube_object,
     kubernetes::NO_NAMESPACE,
     text::{listed, visible},
 };
@@ -72,7 +72,7 @@ pub(crate) async fn check(
 fn origin<'a>(name: &ObjectName, desired: &'a Desired) -> &'a str {
     let source = format!("{}/{}", name.kind, name.name);
     let issuer = desired.resources.values().find(|one| {
-        let object = &one.desired["object"];
+        let object = kube_object::object_of(&one.desired);
         object["metadata"]["namespace"].as_str() == name.namespace.as_deref()
             && proving(object).contains(&source)
     });

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use honey_cluster_ops::{guard, migration, schedule};
 use honey_flow::{Session, epoch};
-use honey_model::{Address, Fault};
+use honey_model::{Address, Fault, kube_object};
 use honey_ports::{
     CallContext,
     cluster::{Cluster, ObjectName},
@@ -49,9 +49,9 @@ pub(super) async fn hold(
         .resources
         .iter()
         .filter(|(address, _)| address.scope() == instance)
-        .filter(|(_, record)| record.attributes["singleton"] == json!(true))
+        .filter(|(_, record)| kube_object::is_singleton(&record.attributes))
         .filter_map(|(_, record)| {
-            let object = &record.attributes["object"];
+            let object = kube_object::object_of(&record.attributes);
             name_of(object, object["apiVersion"].as_str()?, object["kind"].as_str()?)
         })
         .collect();

@@ -19,7 +19,7 @@ use honey_flow::{
         servers::Server,
     },
 };
-use honey_lowering::spec::{HOST, HOST_FIREWALL, is_k3s};
+use honey_lowering::spec::{HOST, HOST_FIREWALL, K3s, is_k3s};
 use honey_model::{Address, Diagnostic, Fault, MACHINE, codes, text::listed};
 use honey_ports::{etcd::EtcdStep, host::Step, store::Lock};
 use honey_rules::{quorum::Members, volume};
@@ -165,7 +165,7 @@ fn is_left_out(session: &Session, instance: &str, server: &Server) -> bool {
 }
 
 fn stays(server: &Server) -> bool {
-    server.k3s["machine_stays"] == true
+    K3s::machine_stays_of(&server.k3s)
 }
 
 /// Takes a dead server or agent out of the cluster for good: cordons it, stops its singletons, makes sure that its

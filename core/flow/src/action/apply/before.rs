@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use honey_lowering::{name_active, spec::is_k3s};
-use honey_model::{Address, Choice, Diagnostic, Fault, Observed, Severity, State};
+use honey_model::{Address, Choice, Diagnostic, Fault, Observed, Severity, State, kube_object};
 use honey_plan::{Operation, Plan};
 use honey_ports::host::K3sRole;
 use honey_rules::{
@@ -60,9 +60,10 @@ pub(super) fn record_rest(state: &mut State, unchanged: &[Address], observed: &O
             continue;
         };
         // What was found of it is what is wanted.
-        let (recorded, wanted) = (&record.attributes["object"], &found.attributes["object"]);
-        if record.attributes["singleton"] == true && runs(recorded) != runs(wanted) {
-            record.attributes["object"] = as_wanted(recorded.clone(), wanted);
+        let (recorded, wanted) =
+            (kube_object::object_of(&record.attributes), kube_object::object_of(&found.attributes));
+        if kube_object::is_singleton(&record.attributes) && runs(recorded) != runs(wanted) {
+            *kube_object::object_mut(&mut record.attributes) = as_wanted(recorded.clone(), wanted);
             is_new = true;
         }
     }
@@ -88,7 +89,7 @@ pub(super) async fn ask_again<'a>(
     let starts = operations
         .into_iter()
         .filter(|one| epoch::starts_one(one) && state.resources.contains_key(&one.address))
-        .filter_map(|one| Some(&one.desired.as_ref()?["object"]));
+        .filter_map(|one| one.desired.as_ref().map(kube_object::object_of));
     let starts: Vec<_> = starts.collect();
     Ok(Box::pin(containers::none_left_behind(session, instance, &starts)).await?)
 }
@@ -111,7 +112,8 @@ async fn none_stranded(
         } else if is_running(&one.kind, desired) {
             // A change ends no run of a schedule.
             changed.extend(
-                name_of(&desired["object"]).filter(|name| !matches!(name.kind.as_str(), "CronJob" | "Job")),
+                name_of(kube_object::object_of(desired))
+                    .filter(|name| !matches!(name.kind.as_str(), "CronJob" | "Job")),
             );
         }
     }

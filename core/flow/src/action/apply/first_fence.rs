@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use honey_lowering::spec::DRIVER;
-use honey_model::{Address, Fault, FaultClass, codes};
+use honey_model::{Address, Fault, FaultClass, codes, kube_object};
 use honey_plan::{Operation, Plan};
 use honey_ports::{Applied, ApplyRequest, CallContext, Driver};
 use honey_reach::wait::pause;
@@ -46,9 +46,9 @@ impl FirstFences {
 
 fn new_name(operation: &Operation) -> Option<(Address, String)> {
     let (prior, desired) = (operation.prior.as_ref()?, operation.desired.as_ref()?);
-    let name = asked_name(&desired["object"])?;
+    let name = asked_name(kube_object::object_of(desired))?;
     let goes_on = is_running(&operation.kind, prior) && is_running(&operation.kind, desired);
-    let is_new = asked_name(&prior["object"]).as_ref() != Some(&name);
+    let is_new = asked_name(kube_object::object_of(prior)).as_ref() != Some(&name);
     (goes_on && is_new).then(|| (operation.address.clone(), name))
 }
 

@@ -10,7 +10,7 @@ use std::{
 use honey_engine::{Drivers, Interruption, Limits, Outcome, Retry, Run, RunKind, Stage};
 use honey_kinds::k3s_server::has_stopped_singletons;
 use honey_lowering::spec::{DRIVER, HOST, HOST_FIREWALL, VALUE, is_k3s};
-use honey_model::{Address, Fault, FaultClass, Observed, State, codes};
+use honey_model::{Address, Fault, FaultClass, Observed, State, codes, kube_object};
 use honey_plan::{Operation, Plan, file::digest};
 use honey_ports::{
     Driver, Event,
@@ -179,7 +179,7 @@ fn limits(session: &Session) -> Limits {
 
 /// The whole time of an operation: more than usual where a manifest gives its pods more.
 fn deadline(operation: &Operation) -> Duration {
-    let object = operation.desired.as_ref().and_then(|desired| desired.get("object"));
+    let object = operation.desired.as_ref().and_then(kube_object::object_in);
     let given = object.and_then(patience::given).unwrap_or_default();
     OPERATION_LIMIT.max(given + OPERATION_LIMIT / 2)
 }

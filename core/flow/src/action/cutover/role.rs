@@ -2,8 +2,8 @@
 //! the state that was read, or not at all.
 
 use honey_handoff::{Change, Position, Role};
-use honey_lowering::{guard_address, name_active};
-use honey_model::{Active, Address, Fault, FaultClass, State, codes};
+use honey_lowering::{guard_address, name_active, spec::RecordSet};
+use honey_model::{Active, Address, Fault, FaultClass, State, codes, kube_object};
 use honey_rules::{guard::turned, singleton};
 use serde_json::{Value, json};
 
@@ -87,14 +87,15 @@ fn record(state: &mut State, plan: &CutoverPlan, instance: &str) {
         let values = if forward { &swap.set } else { &swap.expect };
         let records = state.resources.iter_mut().filter(|(address, record)| {
             address.scope() == "dns"
-                && record.attributes["name"].as_str() == Some(swap.name.as_str())
-                && record.attributes["type"].as_str() == Some(swap.record_type.as_str())
+                && RecordSet::name_of(&record.attributes).as_str() == Some(swap.name.as_str())
+                && RecordSet::type_of(&record.attributes).as_str() == Some(swap.record_type.as_str())
         });
-        records.for_each(|(_, record)| record.attributes["values"] = json!(values));
+        records.for_each(|(_, record)| *RecordSet::values_mut(&mut record.attributes) = json!(values));
     }
     for side in [&plan.from, &plan.to] {
         if let Some(policy) = state.resources.get_mut(&guard_address(side)) {
-            policy.attributes["object"] = turned(&policy.attributes["object"], side == instance);
+            *kube_object::object_mut(&mut policy.attributes) =
+                turned(kube_object::object_of(&policy.attributes), side == instance);
         }
     }
     for singleton in &plan.singletons {
@@ -103,7 +104,8 @@ fn record(state: &mut State, plan: &CutoverPlan, instance: &str) {
             let namespace = singleton.name.namespace.as_deref().unwrap_or("_");
             let address = Address::of(&[side, "kube", namespace, &singleton.name.kind, &singleton.name.name]);
             if let Some(record) = state.resources.get_mut(&address) {
-                record.attributes["object"] = with_replicas(&record.attributes["object"], replicas);
+                *kube_object::object_mut(&mut record.attributes) =
+                    with_replicas(kube_object::object_of(&record.attributes), replicas);
             }
         }
     }

@@ -8,10 +8,10 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures::future::try_join_all;
 use honey_lowering::{
     cluster_label, kubeconfig_address, notifier_addresses,
-    spec::{KUBE_OBJECT, KUBE_SECRET},
+    spec::{KUBE_OBJECT, KUBE_SECRET, KubeSecret},
 };
 use honey_model::{
-    Fault, Record, Secret, State,
+    Fault, Record, Secret, State, kube_object,
     text::{listed, visible},
 };
 use honey_ports::cluster::ObjectName;
@@ -85,18 +85,23 @@ async fn pairs(session: &Session, state: &State, from: &str, to: &str) -> Result
 
 /// A recorded Secret, and its keys as they were applied.
 fn applied(record: &Record) -> Option<(ObjectName, BTreeSet<String>)> {
-    let (attributes, object) = (&record.attributes, &record.attributes["object"]);
-    let (about, values) = match record.kind.as_str() {
-        KUBE_SECRET => (attributes, [&attributes["data"], &Value::Null]),
+    let (attributes, object) = (&record.attributes, kube_object::object_of(&record.attributes));
+    let (namespace, name, values) = match record.kind.as_str() {
+        KUBE_SECRET => (
+            KubeSecret::namespace_of(attributes),
+            KubeSecret::name_of(attributes),
+            [KubeSecret::data_of(attributes), &Value::Null],
+        ),
         KUBE_OBJECT if object["kind"] == "Secret" && object["apiVersion"] == "v1" => {
-            (&object["metadata"], [&object["data"], &object["stringData"]])
+            let about = &object["metadata"];
+            (about["namespace"].as_str(), about["name"].as_str(), [&object["data"], &object["stringData"]])
         }
         _ => return None,
     };
     let keys = values.into_iter().filter_map(Value::as_object).flat_map(|values| values.keys().cloned());
-    let text = |field: &str| about[field].as_str().map(str::to_owned);
     let (api_version, kind) = ("v1".to_owned(), "Secret".to_owned());
-    let name = ObjectName { api_version, kind, namespace: text("namespace"), name: text("name")? };
+    let name =
+        ObjectName { api_version, kind, namespace: namespace.map(str::to_owned), name: name?.to_owned() };
     Some((name, keys.collect()))
 }
 

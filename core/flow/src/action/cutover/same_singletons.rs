@@ -2,7 +2,7 @@
 //! was applied. Pure.
 
 use honey_model::{
-    Address, Diagnostic, Record, State, codes,
+    Address, Diagnostic, Record, State, codes, kube_object,
     text::{listed, visible},
 };
 
@@ -22,7 +22,7 @@ fn only_there<'a>(state: &'a State, from: &str, to: &str) -> Vec<(String, Option
         if twin_record.is_some_and(|record| is_one(&twin, record)) {
             return None;
         }
-        let kind = record.attributes["object"]["kind"].as_str().unwrap_or_default();
+        let kind = kube_object::object_of(&record.attributes)["kind"].as_str().unwrap_or_default();
         Some((visible(&format!("{kind}/{}", address.name()), 100), twin_record))
     });
     others.collect()

@@ -1,6 +1,6 @@
 //! What a move is about, by the state: from where, and which singletons.
 
-use honey_model::{Active, Code, Diagnostic, State, codes};
+use honey_model::{Active, Code, Diagnostic, State, codes, kube_object};
 use honey_rules::singleton;
 
 use super::{CUTOVER_VERSION, CutoverPlan, Singleton, Source, names::dns_move};
@@ -79,13 +79,18 @@ pub(super) fn singletons(state: &State, from: &str, to: &str) -> Result<Vec<Sing
                 Diagnostic::error(codes::TARGET_LACKS_SINGLETON, text).with_help(help),
             ));
         };
-        if !is_one && twin.attributes["singleton"] != true {
+        if !is_one && !kube_object::is_singleton(&twin.attributes) {
             continue;
         }
-        let source = record.attributes["object"].clone();
+        let source = kube_object::object_of(&record.attributes).clone();
         // What its own manifest pauses stays so.
         let replicas = u64::from(singleton::runs(&source));
-        found.push(Singleton { name, replicas, source, target: twin.attributes["object"].clone() });
+        found.push(Singleton {
+            name,
+            replicas,
+            source,
+            target: kube_object::object_of(&twin.attributes).clone(),
+        });
     }
     Ok(found)
 }

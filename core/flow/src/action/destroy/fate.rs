@@ -1,7 +1,7 @@
 //! What really becomes of each thing when its instance is destroyed. Asks nobody.
 
-use honey_lowering::spec::{DRIVER, HOST, HOST_FIREWALL, KUBE_OBJECT, KUBECONFIG, is_k3s};
-use honey_model::{Address, MACHINE, State};
+use honey_lowering::spec::{DRIVER, HOST, HOST_FIREWALL, K3s, KUBE_OBJECT, KUBECONFIG, is_k3s};
+use honey_model::{Address, MACHINE, State, kube_object};
 use honey_plan::{Action, Operation, Reason, reason::Fate};
 
 use crate::{Session, phase::silenced::is_silenced, while_off::carried};
@@ -12,7 +12,7 @@ pub(super) fn describe(session: &Session, operations: &mut [Operation], state: &
         let machine = state.resources.get(&Address::of(&[address.scope(), MACHINE, address.name()]));
         let schema = machine.and_then(|machine| session.schema(&machine.driver, &machine.kind));
         schema.is_some_and(|schema| schema.stays)
-            || carried(state, address).is_some_and(|server| server.attributes["machine_stays"] == true)
+            || carried(state, address).is_some_and(|server| K3s::machine_stays_of(&server.attributes))
     };
     let silenced = |address: &Address| is_silenced(state, address.scope());
     let servers = || state.resources.iter().filter(|(_, record)| is_k3s(&record.kind));
@@ -20,7 +20,7 @@ pub(super) fn describe(session: &Session, operations: &mut [Operation], state: &
         let scope = operation.address.scope();
         let mut servers = servers().filter(|(address, _)| address.scope() == scope).peekable();
         let cluster = servers.peek().is_some();
-        let all_stay = servers.all(|(_, server)| server.attributes["machine_stays"] == true);
+        let all_stay = servers.all(|(_, server)| K3s::machine_stays_of(&server.attributes));
         let own = operation.driver == DRIVER;
         let data = if own {
             keeps_volume(operation)
@@ -54,7 +54,7 @@ pub(super) fn describe(session: &Session, operations: &mut [Operation], state: &
 
 /// Objects of the cluster whose volumes live on its machines.
 fn keeps_volume(operation: &Operation) -> bool {
-    let object = operation.prior.as_ref().and_then(|prior| prior.get("object"));
+    let object = operation.prior.as_ref().and_then(kube_object::object_in);
     let Some(object) = object.filter(|_| operation.kind == KUBE_OBJECT) else { return false };
     match object["kind"].as_str().unwrap_or_default() {
         "PersistentVolumeClaim" | "PersistentVolume" => true,

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
-use honey_lowering::spec::{DRIVER, HOST};
+use honey_lowering::spec::{self, DRIVER, HOST};
 use honey_model::{
     Address, Check, Diagnostic, Fault, FaultClass, Found, ImageReference, MACHINE, Resource, State, codes,
     image::Host, value,
@@ -66,7 +66,7 @@ pub(super) async fn check(
         for machine in &mut machines {
             let logins = wanted.iter().find(|(name, ..)| *name == machine.address.scope());
             let hosts = logins.into_iter().flat_map(|(.., desired)| desired.resources.values());
-            let ssh = hosts.filter(|one| one.kind == HOST).find_map(|one| one.desired.get("ssh"));
+            let ssh = hosts.filter(|one| one.kind == HOST).find_map(|one| spec::Host::ssh_in(&one.desired));
             machine.ssh = ssh.cloned().unwrap_or_default();
         }
         all.machines.extend(machines);

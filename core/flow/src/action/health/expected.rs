@@ -2,9 +2,10 @@
 //! cluster without them runs on, and nobody notices.
 
 use honey_cluster_ops::recorded::name_of;
-use honey_lowering::spec::KUBE_SECRET;
+use honey_lowering::spec::{KUBE_SECRET, KubeSecret};
 use honey_model::{
-    Address, Check, Diagnostic, Fault, Outcome, Record, State, codes, revision::RevisionName, text::listed,
+    Address, Check, Diagnostic, Fault, Outcome, Record, State, codes, kube_object, revision::RevisionName,
+    text::listed,
 };
 use honey_ports::cluster::ObjectName;
 
@@ -154,11 +155,12 @@ async fn there(session: &Session, state: &State, instance: &str, subject: &str, 
 /// The object of a cluster that a record stands for.
 fn object_of(record: &Record) -> Option<ObjectName> {
     if record.kind != KUBE_SECRET {
-        return name_of(record.attributes.get("object")?).ok();
+        return name_of(kube_object::object_in(&record.attributes)?).ok();
     }
-    let text = |field: &str| record.attributes[field].as_str().map(str::to_owned);
+    let namespace = KubeSecret::namespace_of(&record.attributes).map(str::to_owned);
+    let name = KubeSecret::name_of(&record.attributes)?.to_owned();
     let (api_version, kind) = ("v1".to_owned(), "Secret".to_owned());
-    Some(ObjectName { api_version, kind, namespace: text("namespace"), name: text("name")? })
+    Some(ObjectName { api_version, kind, namespace, name })
 }
 
 async fn gone(session: &Session, instance: &str, names: &[ObjectName]) -> Result<Vec<String>, Fault> {

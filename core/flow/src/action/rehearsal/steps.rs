@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use honey_cluster_ops::{epoch::EpochRecord, guard};
 use honey_lowering::{guard_address, kubeconfig_address};
-use honey_model::{Diagnostic, Fault, State};
+use honey_model::{Diagnostic, Fault, State, kube_object};
 use honey_ports::{
     CallContext,
     capability::PowerState,
@@ -58,7 +58,7 @@ pub(in crate::action) fn ordinary(
         records.filter_map(|(address, record)| Some((workload(address, record)?, record))).peekable();
     all.peek()?;
     let ordinary = all.filter_map(|((name, singleton), record)| {
-        let object = &record.attributes["object"];
+        let object = kube_object::object_of(&record.attributes);
         let replicas = object.pointer("/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
         (!singleton && !singleton_status::is_one_anywhere(state, named, object)).then_some((name, replicas))
     });

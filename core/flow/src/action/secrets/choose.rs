@@ -7,7 +7,7 @@ use honey_lowering::{
     spec::{CERTIFICATE_KEY, KUBE_OBJECT, OF_MANIFESTS},
     used_by_pods,
 };
-use honey_model::{Address, Diagnostic, Secret, SecretName, State, codes, text::listed};
+use honey_model::{Address, Diagnostic, Secret, SecretName, State, codes, kube_object, text::listed};
 use serde_json::Value;
 
 use super::{digest, in_cluster};
@@ -92,7 +92,7 @@ fn with_readers(state: &State, mut objects: Vec<Address>) -> Vec<Address> {
         .resources
         .iter()
         .filter(|(address, record)| record.kind == KUBE_OBJECT && !objects.contains(address))
-        .filter(|(address, record)| reads(address, &record.attributes["object"]))
+        .filter(|(address, record)| reads(address, kube_object::object_of(&record.attributes)))
         .map(|(address, _)| address.clone())
         .collect();
     objects.extend(readers);

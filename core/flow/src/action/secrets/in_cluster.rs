@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use honey_lowering::spec::KUBE_SECRET;
+use honey_lowering::spec::{KUBE_SECRET, KubeSecret};
 use honey_model::{Address, Fault, Secret, SecretName, State, value};
 use honey_ports::cluster::ObjectName;
 use honey_reach::{connect::joined, decoded, unquoted};
@@ -28,16 +28,15 @@ pub(super) async fn value_of(
         let Some(record) = state.resources.get(address).filter(|record| record.kind == KUBE_SECRET) else {
             continue;
         };
-        let text = |field: &str| record.attributes[field].as_str().unwrap_or_default().to_owned();
         let object = ObjectName {
             api_version: "v1".to_owned(),
             kind: "Secret".to_owned(),
-            namespace: Some(text("namespace")),
-            name: text("name"),
+            namespace: Some(KubeSecret::namespace_of(&record.attributes).unwrap_or_default().to_owned()),
+            name: KubeSecret::name_of(&record.attributes).unwrap_or_default().to_owned(),
         };
         let cluster = session.cluster(address.scope()).await?;
         let Some(live) = cluster.get(&session.reading(address), &object).await? else { continue };
-        for (field, template) in record.attributes["data"].as_object().into_iter().flatten() {
+        for (field, template) in KubeSecret::data_of(&record.attributes).as_object().into_iter().flatten() {
             let bytes = STANDARD.decode(live["data"][field].as_str().unwrap_or_default()).unwrap_or_default();
             let found = within(session, template, &Secret::new(bytes), name).await?;
             if let Some(found) = found.into_iter().find(|found| digests.contains(&found.fingerprint(&key))) {

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use honey_lowering::spec::RECORD_SET;
+use honey_lowering::spec::{RECORD_SET, RecordSet};
 use honey_model::{Address, Fault, FaultClass, State, codes};
 use honey_ports::CallContext;
 use serde::Serialize;
@@ -123,10 +123,14 @@ fn recorded(state: &State) -> BTreeMap<(String, String), Vec<String>> {
     let text = |value: &serde_json::Value| value.as_str().unwrap_or("?").to_owned();
     of_scope(state, "dns")
         .filter(|(_, record)| record.kind == RECORD_SET)
-        .filter(|(_, record)| matches!(record.attributes["type"].as_str(), Some("A" | "AAAA")))
+        .filter(|(_, record)| matches!(RecordSet::type_of(&record.attributes).as_str(), Some("A" | "AAAA")))
         .map(|(_, record)| {
-            let key = (text(&record.attributes["name"]), text(&record.attributes["type"]));
-            (key, serde_json::from_value(record.attributes["values"].clone()).unwrap_or_default())
+            let key =
+                (text(RecordSet::name_of(&record.attributes)), text(RecordSet::type_of(&record.attributes)));
+            (
+                key,
+                serde_json::from_value(RecordSet::values_of(&record.attributes).clone()).unwrap_or_default(),
+            )
         })
         .collect()
 }

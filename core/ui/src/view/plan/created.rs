@@ -2,6 +2,7 @@
 //! only exists later at the end. Of honey's own what somebody chose for it, not
 //! what honey adds to do its work.
 
+use honey_model::kube_object;
 use honey_plan::{FieldChange, Operation};
 use serde_json::Value;
 
@@ -24,8 +25,6 @@ const PLUMBING: &[&str] = &[
     "token",
     "wait",
 ];
-/// The objects of a cluster are carried in this field.
-const OBJECT: &str = "/object";
 /// Longest value.
 const LIMIT: usize = 60;
 
@@ -48,7 +47,7 @@ fn own(operation: &Operation, change: &FieldChange, room: &Room) -> Vec<String> 
     };
     let path = leaf::segments(&change.path);
     match value {
-        Value::Object(_) if change.path == OBJECT => workload(value),
+        Value::Object(_) if change.path == kube_object::OBJECT_PATH => workload(value),
         _ if is_nothing(value) || PLUMBING.contains(&path::plain(&path).as_str()) => Vec::new(),
         _ if is_kept(object_kind(operation), &path) => Vec::new(),
         _ => plain(change, room).into_iter().collect(),

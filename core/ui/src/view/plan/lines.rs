@@ -1,6 +1,6 @@
 //! What takes several lines: texts line by line, objects as YAML.
 
-use honey_model::{kubernetes::KUBE_SECRET, text::visible};
+use honey_model::{kube_object, kubernetes::KUBE_SECRET, text::visible};
 use honey_plan::{MASK, Operation};
 use serde_json::{Map, Value, json};
 use similar::{ChangeTag, TextDiff};
@@ -57,7 +57,7 @@ pub(super) fn yaml(operation: &Operation, room: &Room, theme: &Theme) -> Option<
     let side = |value: &Option<Value>| match (value, operation.kind.as_str()) {
         (None, _) => None,
         (Some(value), KUBE_SECRET) => Some(of_secret(value)),
-        (Some(value), _) => value.get("object").cloned(),
+        (Some(value), _) => kube_object::object_in(value).cloned(),
     };
     let prior = side(&operation.prior).unwrap_or(Value::Null);
     let desired = side(&operation.desired);
@@ -173,7 +173,7 @@ fn with(object: &Value, operation: &Operation, after: bool) -> Value {
             })
             .collect();
         let path = match path.split_first() {
-            Some((first, rest)) if first == "object" => rest,
+            Some((first, rest)) if first == kube_object::OBJECT => rest,
             _ => continue,
         };
         let value = match (&change.known_after, after) {

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use honey_model::text::visible;
+use honey_model::{kube_object, text::visible};
 
 use super::leaf::Segment;
 
@@ -99,7 +99,9 @@ fn short(path: &[Segment], pod: bool) -> String {
 pub(super) fn displayed(paths: &[&[Segment]], kind: Option<&str>) -> Vec<String> {
     let Some(kind) = kind else { return paths.iter().map(|path| plain(path)).collect() };
     let inner = |path: &&[Segment]| match path {
-        [Segment::Field(first), rest @ ..] if first == "object" && !rest.is_empty() => Some(rest.to_vec()),
+        [Segment::Field(first), rest @ ..] if first == kube_object::OBJECT && !rest.is_empty() => {
+            Some(rest.to_vec())
+        }
         _ => None,
     };
     let whole: Vec<String> =

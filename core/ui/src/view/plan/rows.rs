@@ -1,6 +1,6 @@
 //! The changes of one operation as lines: one for each field that differs.
 
-use honey_model::{kubernetes::KUBE_SECRET, text::visible};
+use honey_model::{kube_object, kubernetes::KUBE_SECRET, text::visible};
 use honey_plan::{Action, FieldChange, MASK, Operation};
 use serde_json::Value;
 
@@ -68,7 +68,7 @@ pub(super) fn lines(operation: &Operation, room: &Room, theme: &Theme) -> Vec<St
 fn is_of_object(operation: &Operation, change: &FieldChange) -> bool {
     match operation.kind.as_str() {
         KUBE_SECRET => matches!(change.path.split('/').nth(1), Some("type" | "labels" | "data")),
-        _ => change.path.split('/').nth(1) == Some("object"),
+        _ => change.path.split('/').nth(1) == Some(kube_object::OBJECT),
     }
 }
 
@@ -76,7 +76,7 @@ fn is_of_object(operation: &Operation, change: &FieldChange) -> bool {
 /// Secret keeps, by its key only.
 fn spread<'a>(rows: &mut Vec<Row<'a>>, kind: Option<&str>, at: Vec<Segment>, what: What<'a>, room: &Room) {
     let kept = |path: &[Segment]| -> Option<Vec<Segment>> {
-        let first = usize::from(path.first() == Some(&Segment::Field("object".to_owned())));
+        let first = usize::from(path.first() == Some(&Segment::Field(kube_object::OBJECT.to_owned())));
         let annotation = path.get(first) == Some(&Segment::Field("metadata".to_owned()));
         let depth = first + 2 + usize::from(annotation);
         (is_kept(kind, path) && path.len() >= depth).then(|| path[..depth].to_vec())

@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use honey_model::kubernetes::{KUBE_OBJECT, KUBE_SECRET};
+use honey_model::{
+    kube_object,
+    kubernetes::{KUBE_OBJECT, KUBE_SECRET},
+};
 use honey_plan::{FieldChange, MASK, Operation};
 use serde_json::{Value, json};
 
@@ -13,7 +16,7 @@ pub(super) fn object_kind(operation: &Operation) -> Option<&str> {
     match operation.kind.as_str() {
         KUBE_SECRET => Some("Secret"),
         KUBE_OBJECT => {
-            let side = |value| Value::pointer(value, "/object/kind")?.as_str();
+            let side = |value| kube_object::object_of(value)["kind"].as_str();
             let known = operation.desired.as_ref().and_then(side).or(operation.prior.as_ref().and_then(side));
             // The address ends in kind and name.
             known.or(operation.address.as_str().rsplit('/').nth(1))
@@ -28,7 +31,7 @@ pub(super) fn is_kept(kind: Option<&str>, path: &[Segment]) -> bool {
         Some(Segment::Field(name)) => name.as_str(),
         _ => "",
     };
-    let first = usize::from(field(0) == "object");
+    let first = usize::from(field(0) == kube_object::OBJECT);
     let copy = field(first) == "metadata" && field(first + 1) == "annotations" && path.len() > first + 2;
     kind == Some("Secret") && (matches!(field(first), "data" | "stringData") || copy)
 }
