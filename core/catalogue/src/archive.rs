@@ -91,7 +91,7 @@ fn files(tar: &[u8]) -> Result<Files, String> {
         }
         let mut entry = entry.map_err(unreadable)?;
         let path = entry.path().map_err(unreadable)?.into_owned();
-        let refused = |what: &str| Err(format!("`{}` is {what}", shown(&path)));
+        let refused = |what: &str| Err(format!("`{}` is {what}", display_path(&path)));
         match entry.header().entry_type() {
             // Of all of them, such as a comment.
             EntryType::XGlobalHeader => {}
@@ -113,12 +113,12 @@ fn inside(path: &Path) -> Result<PathBuf, String> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let inner = |part| match part {
         Component::Normal(part) => Ok(part),
-        _ => Err(format!("`{}` leads out of its folder", shown(path))),
+        _ => Err(format!("`{}` leads out of its folder", display_path(path))),
     };
     parts.map(inner).collect()
 }
 
-fn shown(path: &Path) -> String {
+fn display_path(path: &Path) -> String {
     visible(&path.to_string_lossy(), 120)
 }
 

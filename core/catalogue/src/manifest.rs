@@ -1,7 +1,7 @@
 //! A file's documents to objects: read by kubectl's rules, lists expanded,
 //! each with what an object needs, or refused with its place.
 
-use honey_model::{Code, Diagnostic, kubernetes::says_secret, text::visible};
+use honey_model::{Code, Diagnostic, kubernetes::declares_secret, text::visible};
 use honey_yaml::{Document, Position};
 use serde_json::Value;
 
@@ -124,7 +124,7 @@ impl File<'_> {
         let (before, after) = lines.split_at(line.min(lines.len()));
         let before = before.iter().rev().take_while(|line| !line.starts_with("---"));
         let after = after.iter().take_while(|line| !line.starts_with("---"));
-        before.chain(after).any(|line| says_secret(line))
+        before.chain(after).any(|line| declares_secret(line))
     }
 
     /// The same place in the template; the whole line where its columns are others.

@@ -70,17 +70,17 @@ async fn rests(cluster: &dyn Cluster, context: &CallContext, name: &ObjectName) 
     if runs(&live) {
         return Ok(false);
     }
-    if !is_seen(&live) || name.kind != "Deployment" {
-        return Ok(is_seen(&live));
+    if !is_observed(&live) || name.kind != "Deployment" {
+        return Ok(is_observed(&live));
     }
     let namespace = name.namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
     let sets = cluster.list(context, "apps/v1", "ReplicaSet", Some(namespace), "").await?;
     let mut own = sets.iter().filter(|set| is_owned_by(set, "Deployment", &name.name));
-    Ok(own.all(|set| !runs(set) && is_seen(set)))
+    Ok(own.all(|set| !runs(set) && is_observed(set)))
 }
 
 /// Whether the controller of an object has looked at it as it is wanted now.
-fn is_seen(object: &Value) -> bool {
+fn is_observed(object: &Value) -> bool {
     let number = |value: &Value| value.as_u64().unwrap_or(0);
     number(&object["status"]["observedGeneration"]) >= number(&object["metadata"]["generation"])
 }
@@ -174,7 +174,7 @@ async fn gone(
                 true => format!("the cluster makes no pod of {} any more", visible(&name.name, 100)),
                 false => format!("{} is gone", places(cluster, context, &pods).await),
             };
-            context.progress.tell(Event::Notice { message: format!("waiting until {what}") });
+            context.progress.report(Event::Notice { message: format!("waiting until {what}") });
         }
         pause(context, &format!("waiting for {} pods of {} to be gone", pods.len(), name.name), POLL).await?;
     }

@@ -87,7 +87,7 @@ pub(crate) async fn read(context: &CallContext, cluster: &dyn Cluster) -> Result
 /// # Errors
 /// HNY0870 where the cluster's record is newer; where the cluster does not answer or refuses it.
 pub async fn write(context: &CallContext, cluster: &dyn Cluster, record: &EpochRecord) -> Result<(), Fault> {
-    tell(context, cluster, record, true).await
+    announce(context, cluster, record, true).await
 }
 
 /// Tells the cluster who is active, unless it knows better: asked right before a singleton is started
@@ -100,10 +100,10 @@ pub(crate) async fn advance(
     cluster: &dyn Cluster,
     wanted: &EpochRecord,
 ) -> Result<(), Fault> {
-    tell(context, cluster, wanted, false).await
+    announce(context, cluster, wanted, false).await
 }
 
-async fn tell(
+async fn announce(
     context: &CallContext,
     cluster: &dyn Cluster,
     wanted: &EpochRecord,

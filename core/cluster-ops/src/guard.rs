@@ -68,7 +68,7 @@ pub async fn try_to_close(context: &CallContext, cluster: &dyn Cluster, instance
         let message = format!(
             "the guard of `{instance}` may let a singleton start: {fault}; `honey apply --provider {instance}` closes it"
         );
-        context.progress.tell(Event::Notice { message });
+        context.progress.report(Event::Notice { message });
     }
 }
 

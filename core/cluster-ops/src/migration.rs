@@ -62,7 +62,7 @@ pub async fn ended(
 }
 
 fn cannot_start(job: &ObjectName, why: &str) -> Fault {
-    let (name, namespace) = shown(job);
+    let (name, namespace) = display_names(job);
     let text = format!("Job/{name} may run only once and starts as soon as its image can be pulled: {why}");
     let help = format!(
         "nothing of it has run: `kubectl delete job {name} --namespace {namespace}` takes it away; then run the same command \
@@ -72,12 +72,12 @@ fn cannot_start(job: &ObjectName, why: &str) -> Fault {
 }
 
 /// Its name and its namespace.
-fn shown(job: &ObjectName) -> (String, String) {
+fn display_names(job: &ObjectName) -> (String, String) {
     (visible(&job.name, 100), visible(job.namespace.as_deref().unwrap_or("default"), 100))
 }
 
 fn still_at_work(job: &ObjectName) -> Fault {
-    let (name, namespace) = shown(job);
+    let (name, namespace) = display_names(job);
     let text = format!("Job/{name} may run only once and has not ended after {} s", LIMIT.as_secs());
     let help = format!(
         "`kubectl logs job/{name} --namespace {namespace}` shows what it does; once you are sure that it may be stopped: \

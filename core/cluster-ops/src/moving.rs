@@ -135,7 +135,7 @@ pub async fn start(
         if !active.may_run_singletons(instance) {
             let message =
                 format!("{} stays stopped: `{instance}` is not the active instance", one.display_name());
-            api.context.progress.tell(Event::Notice { message });
+            api.context.progress.report(Event::Notice { message });
             continue;
         }
         epoch::enter(api.context, api.cluster, &active, instance).await?;

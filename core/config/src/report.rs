@@ -15,7 +15,7 @@ use crate::{
 /// Findings reported at once; more would only scroll away.
 const REPORT_LIMIT: usize = 50;
 /// Further places of one mistake that are named.
-const OTHERS_SHOWN: usize = 3;
+const OTHERS_LISTED: usize = 3;
 
 /// Gives every finding its place, sorted by place.
 pub(crate) fn report(
@@ -78,8 +78,8 @@ fn fold(findings: Vec<Finding>) -> (Vec<Finding>, Vec<Option<String>>) {
     }
     let describe = |mut paths: Vec<String>| {
         paths.dedup();
-        let more = paths.len().saturating_sub(OTHERS_SHOWN);
-        paths.truncate(OTHERS_SHOWN);
+        let more = paths.len().saturating_sub(OTHERS_LISTED);
+        paths.truncate(OTHERS_LISTED);
         let shown = paths.iter().map(|path| format!("`{path}`")).collect::<Vec<_>>().join(", ");
         match (paths.is_empty(), more) {
             (true, _) => None,

@@ -299,7 +299,7 @@ impl Executor<'_> {
     fn start(&mut self, at: u32) {
         let operation = &self.plan.operations[at as usize];
         let action = operation.action.verb().to_owned();
-        self.progress.tell(Event::OperationStarted { address: operation.address.clone(), action });
+        self.progress.report(Event::OperationStarted { address: operation.address.clone(), action });
         self.started.insert(at, Instant::now());
         let desired =
             match operation.desired.as_ref().map(|desired| self.resolve(&operation.address, desired)) {
@@ -373,7 +373,7 @@ impl Executor<'_> {
         let took = self.started.remove(&at).map(|since| since.elapsed()).unwrap_or_default();
         match result {
             Ok(record) => {
-                self.progress.tell(Event::OperationFinished {
+                self.progress.report(Event::OperationFinished {
                     address: address.clone(),
                     action: operation.action.verb().to_owned(),
                     took,
@@ -396,7 +396,7 @@ impl Executor<'_> {
             Err(fault) => {
                 let event =
                     Event::OperationFailed { address: address.clone(), fault: Box::new(fault.clone()) };
-                self.progress.tell(event);
+                self.progress.report(event);
                 let failed = Entry::Failed { address: address.clone(), fault: Box::new(fault.clone()) };
                 self.pending.push(written(&failed));
                 self.schedule.finish(at, false);
@@ -404,7 +404,7 @@ impl Executor<'_> {
                     let skipped = self.plan.operations[follower as usize].address.clone();
                     let event =
                         Event::OperationSkipped { address: skipped.clone(), because: address.clone() };
-                    self.progress.tell(event);
+                    self.progress.report(event);
                     self.outcome.skipped.push((skipped, address.clone()));
                 }
                 self.outcome.failed.push((address, fault));

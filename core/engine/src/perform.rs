@@ -172,7 +172,7 @@ impl OperationTask {
                 && is_busy(fault)
             {
                 let (address, message) = (operation.address.clone(), format!("waiting: {fault}"));
-                self.progress.tell(Event::OperationProgress { address, message, percent: None });
+                self.progress.report(Event::OperationProgress { address, message, percent: None });
             }
             applied
         };

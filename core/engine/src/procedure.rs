@@ -237,14 +237,14 @@ impl<'a> Procedure<'a> {
         let (name, phase) = (name(&step), step.title());
         self.append(&ProcedureRecord::StepBegun { step: name.clone() }).await?;
         let started = Instant::now();
-        self.tell(Event::PhaseStarted { phase: phase.clone(), total: None });
+        self.report(Event::PhaseStarted { phase: phase.clone(), total: None });
         match work.await {
             Ok(note) => {
                 self.append(&ProcedureRecord::StepDone { step: name.clone(), note: note.clone() }).await?;
                 self.done.retain(|(done, _)| *done != name);
                 self.done.push((name, note.clone()));
                 if step.is_achieved(&note) {
-                    self.tell(Event::PhaseFinished { phase, took: started.elapsed() });
+                    self.report(Event::PhaseFinished { phase, took: started.elapsed() });
                 }
                 Ok(note)
             }
@@ -286,8 +286,8 @@ impl<'a> Procedure<'a> {
         Ok(self.opened.elapsed())
     }
 
-    fn tell(&self, event: Event) {
-        self.surroundings.progress.tell(event);
+    fn report(&self, event: Event) {
+        self.surroundings.progress.report(event);
     }
 
     async fn append(&self, record: &ProcedureRecord) -> Result<(), Fault> {

@@ -8,6 +8,7 @@ mod components;
 pub(crate) mod cut_off;
 mod elsewhere;
 mod fetch;
+pub(crate) mod hidden_callers;
 mod hosts;
 pub(crate) mod ipv4_only;
 mod job_order;
@@ -31,7 +32,6 @@ pub(crate) mod start_fence;
 pub(crate) mod undefined;
 pub(crate) mod unguarded;
 pub(crate) mod unmade;
-pub(crate) mod unseen_callers;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -219,7 +219,7 @@ impl WhileOff {
     async fn switch(&self, context: &CallContext, id: &str, on: bool) -> Result<(), Fault> {
         let context = &CallContext { cancel: Cancel::default(), ..context.clone() };
         let word = if on { "on" } else { "off" };
-        context.progress.tell(Event::OperationProgress {
+        context.progress.report(Event::OperationProgress {
             address: context.address.clone(),
             message: format!("switching it {word}"),
             percent: None,

@@ -149,7 +149,7 @@ impl Kind for Baseline {
                  new one",
                 context.address
             );
-            context.progress.tell(Event::Notice { message });
+            context.progress.report(Event::Notice { message });
         }
         let raw = request.desired.unwrap_or(&Value::Null);
         let written = self.sysctl_written(context, &host, &desired, &after).await?;

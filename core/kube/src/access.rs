@@ -199,7 +199,7 @@ fn refused(call: &Call<'_>, error: &kube::Error) -> Fault {
         && call.path.contains("/secrets")
         && let Ok(sent) = serde_json::from_slice::<Value>(&call.body)
     {
-        vendor.message = fault::shown(&secret_values::scrubber(&[sent]).text(&status.message));
+        vendor.message = fault::printable(&secret_values::scrubber(&[sent]).text(&status.message));
     }
     found
 }

@@ -105,7 +105,7 @@ fn why(refusal: &Refusal) -> String {
 pub(crate) async fn forget(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
     match delete(access, context, pod, Some(0)).await {
         Err(refused) if refused.code == fault::GUARDED => {
-            say_ended(access, context, pod).await?;
+            mark_ended(access, context, pod).await?;
             delete(access, context, pod, Some(0)).await
         }
         other => other,
@@ -113,7 +113,7 @@ pub(crate) async fn forget(access: &Access, context: &CallContext, pod: &Value) 
 }
 
 /// Says of this pod, and of no other one of its name, that its containers have ended.
-async fn say_ended(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
+async fn mark_ended(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
     let seen = PodIdentity::of(pod)?;
     let patch = json!({"metadata": {"uid": seen.uid, "annotations": {(ENDED): "true"}}});
     let path = seen.path();

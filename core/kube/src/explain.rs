@@ -20,7 +20,7 @@ const LOG_BYTES: usize = 16_384;
 /// Nodes that are named.
 const NAMED: usize = 3;
 /// Of these a kubelet speaks in words of its own, with names and no values. Rollouts that end well pass through them.
-const OWN_WORDS: [&str; 2] = ["CrashLoopBackOff", "CreateContainerConfigError"];
+const KUBELET_REASONS: [&str; 2] = ["CrashLoopBackOff", "CreateContainerConfigError"];
 
 /// Something that keeps a workload's pods from running.
 pub(crate) struct Trouble {
@@ -71,7 +71,7 @@ pub(crate) async fn trouble(
         if rollout::is_outdated(cluster, context, name, pod).await {
             continue;
         }
-        let may_quote = is_placed && !OWN_WORDS.contains(&reason.as_str());
+        let may_quote = is_placed && !KUBELET_REASONS.contains(&reason.as_str());
         let why = if may_quote { cluster.quote(context, pod, why_stuck).await } else { why };
         let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
         let (text, age) = (format!("pod {pod_name}: {why}"), ready::age(pod, now));

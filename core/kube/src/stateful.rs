@@ -72,7 +72,7 @@ pub(crate) async fn replaces_broken(
     };
     let Some(pod) = pods.iter().find(is_in_the_way) else { return Ok(false) };
     let pod_name = honey_model::text::visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
-    context.progress.tell(Event::OperationProgress {
+    context.progress.report(Event::OperationProgress {
         address: context.address.clone(),
         message: format!("deleting {pod_name}, which is broken and of an earlier revision"),
         percent: None,

@@ -74,7 +74,7 @@ impl Pace {
         if self.last_message != message {
             message.clone_into(&mut self.last_message);
             self.pauses = PAUSES.build();
-            context.progress.tell(Event::OperationProgress {
+            context.progress.report(Event::OperationProgress {
                 address: context.address.clone(),
                 message: message.to_owned(),
                 percent: None,

@@ -95,7 +95,7 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
                 Order::End => {
                     has_run_out = true;
                     hand_on(Signal::SIGTERM, running);
-                    log.say(why_not(last));
+                    log.log(why_not(last));
                 }
                 // The kernel ends what is left in a container with its process 1.
                 Order::Kill => return Ok(RUN_OUT),
@@ -108,7 +108,7 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
                 lease.hear(asked, says);
                 // The answers of a short lease leave no tick without an event.
                 if says == FenceStatus::Fenced && lease.listens() {
-                    log.say(why_not(last));
+                    log.log(why_not(last));
                 }
             }
             Ok(Event::Signalled(signal)) if running.is_some() => hand_on(signal, running),
@@ -117,7 +117,7 @@ pub(crate) fn hold(terms: &Terms, command: &[String]) -> io::Result<u8> {
                 return Ok(code_of(signal));
             }
             Ok(Event::Ended(code)) => return Ok(if has_run_out { RUN_OUT } else { code }),
-            Err(_) if running.is_none() => log.say(why_not(last)),
+            Err(_) if running.is_none() => log.log(why_not(last)),
             Ok(Event::Signalled(_)) | Err(_) => {}
         }
     }
@@ -197,7 +197,7 @@ struct Log(&'static str);
 
 impl Log {
     /// Writes in a thread of its own: a log that is stuck must not give a lease more time.
-    fn say(&mut self, text: &'static str) {
+    fn log(&mut self, text: &'static str) {
         if self.0 != text {
             self.0 = text;
             let _ = thread::Builder::new().spawn(move || eprintln!("honey-lease: {text}"));

@@ -140,7 +140,7 @@ impl Fault {
 
     /// Whether a plugin's look for an object came to this: there is none, and none can be made. A vendor
     /// that answers 404 may have been asked at the wrong place.
-    pub fn says_absent(&self) -> bool {
+    pub fn means_absent(&self) -> bool {
         self.class == FaultClass::NotFound && self.vendor.is_none() && self.code.is_of_plugin()
     }
 

@@ -131,7 +131,7 @@ pub fn is_data_key(key: &str) -> bool {
 
 /// Whether a line of a manifest says that its object is a `Secret`. For texts that are shown, also where nobody can read them as
 /// a manifest.
-pub fn says_secret(line: &str) -> bool {
+pub fn declares_secret(line: &str) -> bool {
     const SAYS: &str = "kind:Secret";
     let plain: String = line.chars().filter(|c| !c.is_whitespace() && !matches!(c, '"' | '\'')).collect();
     plain.match_indices(SAYS).any(|(at, _)| {
@@ -255,7 +255,7 @@ mod tests {
     use serde_json::json;
 
     use super::{
-        ObjectIdentity, is_data_key, is_item, is_label_key, is_label_value, is_part_name, says_secret,
+        ObjectIdentity, declares_secret, is_data_key, is_item, is_label_key, is_label_value, is_part_name,
     };
 
     #[test]
@@ -263,10 +263,10 @@ mod tests {
         for line in
             ["kind: Secret", "- kind:  'Secret' # of the shop", "{\"kind\":\"Secret\",", "kind: SecretList"]
         {
-            assert!(says_secret(line), "{line}");
+            assert!(declares_secret(line), "{line}");
         }
         for line in ["kind: SecretStore", "kind: ExternalSecret", "secretName: app", ""] {
-            assert!(!says_secret(line), "{line}");
+            assert!(!declares_secret(line), "{line}");
         }
     }
 

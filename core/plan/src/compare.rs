@@ -137,15 +137,15 @@ pub fn differences(schema: &KindSchema, desired: &Value, found: &Found) -> Vec<F
 pub(crate) fn all_fields(schema: &KindSchema, desired: &Value, lookup: Lookup<'_, '_>) -> Vec<FieldChange> {
     let Value::Object(fields) = desired else { return Vec::new() };
     let plain = Field::default();
-    let shown = |(name, want): (&String, &Value)| {
+    let change = |(name, want): (&String, &Value)| {
         let field = schema.fields.get(name).unwrap_or(&plain);
         let mut path = String::with_capacity(name.len() + 1);
         push_segment(&mut path, name);
         let known_after = first_unknown(want, lookup);
-        let after = known_after.is_none().then(|| shown(want, field.sensitive, lookup));
+        let after = known_after.is_none().then(|| display_value(want, field.sensitive, lookup));
         FieldChange { path, before: None, after, known_after, replaces: None }
     };
-    let mut all: Vec<FieldChange> = fields.iter().filter(|(_, want)| !want.is_null()).map(shown).collect();
+    let mut all: Vec<FieldChange> = fields.iter().filter(|(_, want)| !want.is_null()).map(change).collect();
     // A plan keeps these of every resource.
     all.shrink_to_fit();
     all
@@ -171,7 +171,7 @@ impl Walk<'_, '_, '_> {
             for (name, inner) in self.surplus(fields, there) {
                 let length = path.len();
                 push_segment(path, name);
-                let before = Some(self.shown_found(inner));
+                let before = Some(self.display_found(inner));
                 self.changes.push(FieldChange { path: path.clone(), before, ..FieldChange::default() });
                 path.truncate(length);
             }
@@ -182,9 +182,9 @@ impl Walk<'_, '_, '_> {
             Verdict::Differs => None,
             Verdict::Later(address) => Some(address),
         };
-        let before = have.filter(|value| !value.is_null()).map(|value| self.shown_found(value));
+        let before = have.filter(|value| !value.is_null()).map(|value| self.display_found(value));
         let after = (known_after.is_none() && !want.is_null())
-            .then(|| shown(want, self.field.sensitive, self.lookup));
+            .then(|| display_value(want, self.field.sensitive, self.lookup));
         self.changes.push(FieldChange { path: path.clone(), before, after, known_after, replaces: None });
     }
 
@@ -198,8 +198,8 @@ impl Walk<'_, '_, '_> {
         there.iter().filter(move |(name, inner)| complete && !inner.is_null() && !wanted.contains_key(*name))
     }
 
-    fn shown_found(&self, value: &Value) -> Value {
-        shown(value, self.field.sensitive, &|_| Resolution::Missing)
+    fn display_found(&self, value: &Value) -> Value {
+        display_value(value, self.field.sensitive, &|_| Resolution::Missing)
     }
 
     fn verdict(&self, want: &Value, have: Option<&Value>, recorded: Option<&Value>) -> Verdict {
@@ -416,7 +416,7 @@ fn is_special(value: &Value) -> bool {
 }
 
 /// A value as people may see it: references filled in, secrets masked.
-fn shown(value: &Value, sensitive: bool, lookup: Lookup<'_, '_>) -> Value {
+fn display_value(value: &Value, sensitive: bool, lookup: Lookup<'_, '_>) -> Value {
     if sensitive {
         return Value::String(MASK.to_owned());
     }
@@ -434,9 +434,11 @@ fn shown(value: &Value, sensitive: bool, lookup: Lookup<'_, '_>) -> Value {
             }
         }
         Value::Object(fields) => Value::Object(
-            fields.iter().map(|(name, inner)| (name.clone(), shown(inner, false, lookup))).collect(),
+            fields.iter().map(|(name, inner)| (name.clone(), display_value(inner, false, lookup))).collect(),
         ),
-        Value::Array(items) => Value::Array(items.iter().map(|inner| shown(inner, false, lookup)).collect()),
+        Value::Array(items) => {
+            Value::Array(items.iter().map(|inner| display_value(inner, false, lookup)).collect())
+        }
         scalar => scalar.clone(),
     }
 }

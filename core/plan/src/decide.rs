@@ -241,7 +241,7 @@ pub(crate) fn unwanted(
         None if node.record.is_none() => Decision::Ignore,
         None => return Err(not_observed(node)),
         // There is none; that none could be made either matters to nobody.
-        Some(Observation::Failed(fault)) if fault.says_absent() => {
+        Some(Observation::Failed(fault)) if fault.means_absent() => {
             gone(Reason::Message(fault.message.clone()))
         }
         Some(Observation::Failed(fault)) => return Err(failed(node, fault)),
@@ -306,8 +306,11 @@ fn not_observed(node: &Node<'_>) -> Diagnostic {
 fn failed(node: &Node<'_>, fault: &Fault) -> Diagnostic {
     // A plugin's own codes have no page.
     let cause = if fault.code.has_page() { format!(" ({})", fault.code) } else { String::new() };
-    let (code, what) =
-        if fault.says_absent() { (NOT_OFFERED, "cannot be made") } else { (UNREADABLE, "could not be read") };
+    let (code, what) = if fault.means_absent() {
+        (NOT_OFFERED, "cannot be made")
+    } else {
+        (UNREADABLE, "could not be read")
+    };
     let mut diagnostic =
         Diagnostic::error(code, format!("{} {what}: {fault}{cause}", node.address)).at(node.origin());
     diagnostic.help.clone_from(&fault.help);

@@ -159,7 +159,7 @@ impl Driver for Plugin {
             let progress = convert::json(&self.core, "progress", &pending.progress)?;
             context.checkpoint.save(&id, &progress).await?;
             if !pending.note.is_empty() {
-                context.progress.tell(Event::OperationProgress {
+                context.progress.report(Event::OperationProgress {
                     address: context.address.clone(),
                     message: honey_model::text::visible(&pending.note, 300),
                     percent: None,

@@ -73,7 +73,7 @@ impl CallState {
         let flooded = self.logged > LOG_LINES;
         let message = if flooded { "further lines of this call are left out".to_owned() } else { message };
         tracing::debug!(target: "plugin", plugin = %self.plugin.origin, level, "{message}");
-        self.context.progress.tell(Event::Log {
+        self.context.progress.report(Event::Log {
             origin: self.plugin.origin.clone(),
             level: if flooded { "warn" } else { level }.to_owned(),
             message,

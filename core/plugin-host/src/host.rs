@@ -171,7 +171,7 @@ impl Loader {
             return Ok(component);
         }
         let message = format!("compiling plugin {origin}");
-        self.services.progress.tell(Event::Notice { message });
+        self.services.progress.report(Event::Notice { message });
         let component = Component::from_binary(engine, bytes)
             .map_err(|error| Problem::NotComponent(honey_model::text::visible(&format!("{error:#}"), 400)))?;
         if let Some(cache) = &self.cache {

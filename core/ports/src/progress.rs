@@ -100,7 +100,7 @@ impl Progress {
     }
 
     /// Hands an event to the listener. Returns at once and never fails.
-    pub fn tell(&self, event: Event) {
+    pub fn report(&self, event: Event) {
         (self.0)(event);
     }
 }

@@ -40,7 +40,7 @@ pub async fn once_booted(
                     "{}: cloud-init still runs there; honey goes on beside it (`cloud-init status --long` says what it does)",
                     host.address
                 );
-                context.progress.tell(Event::Notice { message });
+                context.progress.report(Event::Notice { message });
                 return Ok(facts);
             }
             Ok(_) => {

@@ -50,16 +50,18 @@ fn around(parts: &[Value], at: usize) -> Option<Quotes> {
     let text: String = parts.iter().enumerate().map(text).collect();
     let documents = honey_yaml::rendered(&text);
     let values = || documents.iter().flatten().map(|one| &one.value).filter(|value| !value.is_string());
-    let found = BETWEEN.into_iter().find(|(text, _)| values().any(|value| says(value, text)));
+    let found = BETWEEN.into_iter().find(|(text, _)| values().any(|value| contains_text(value, text)));
     found.map(|(_, quotes)| quotes)
 }
 
 /// Whether a text stands anywhere in a value.
-fn says(value: &Value, text: &str) -> bool {
+fn contains_text(value: &Value, text: &str) -> bool {
     match value {
         Value::String(found) => found.contains(text),
-        Value::Array(items) => items.iter().any(|item| says(item, text)),
-        Value::Object(fields) => fields.iter().any(|(key, inner)| key.contains(text) || says(inner, text)),
+        Value::Array(items) => items.iter().any(|item| contains_text(item, text)),
+        Value::Object(fields) => {
+            fields.iter().any(|(key, inner)| key.contains(text) || contains_text(inner, text))
+        }
         _ => false,
     }
 }
@@ -88,7 +90,7 @@ mod tests {
     use honey_model::{Secret, value::secret};
     use serde_json::{Value, json};
 
-    use super::{quoted, says, unquoted};
+    use super::{contains_text, quoted, unquoted};
 
     const PASSWORD: &str = "a\"b\\c'd";
 
@@ -111,7 +113,7 @@ mod tests {
         ] {
             let text = with(PASSWORD, before, after);
             let read = honey_yaml::rendered(&text).remove(0).unwrap().value;
-            assert!(says(&read, PASSWORD), "{text}");
+            assert!(contains_text(&read, PASSWORD), "{text}");
         }
     }
 

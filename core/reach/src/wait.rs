@@ -68,7 +68,7 @@ pub async fn wait(
 /// # Errors
 /// HNY0385 where the operator stops it.
 pub async fn pause(context: &CallContext, message: &str, time: Duration) -> Result<(), Fault> {
-    context.progress.tell(Event::OperationProgress {
+    context.progress.report(Event::OperationProgress {
         address: context.address.clone(),
         message: message.to_owned(),
         percent: None,

@@ -22,7 +22,7 @@ fn together(pod: &Value, of: impl Fn(&Value) -> u128) -> u128 {
 
 /// Whether a pod says for all its containers together what it may have, as Kubernetes lets it since 1.34. None of them has to
 /// say it then.
-pub(crate) fn says_it_itself(pod: &Value) -> bool {
+pub(crate) fn has_pod_resources(pod: &Value) -> bool {
     let says = |side: &str| pod["resources"][side].as_object().is_some_and(|all| !all.is_empty());
     says("requests") || says("limits")
 }

@@ -7,7 +7,7 @@ use crate::object::title;
 
 /// Whether the values for Traefik's chart have traffic stay on the node where it arrives.
 pub fn sees_callers(settings: &Value) -> bool {
-    says(settings, "externalTrafficPolicy: Local")
+    contains_text(settings, "externalTrafficPolicy: Local")
 }
 
 /// The middlewares of a stack that go by the caller's address, where nothing in it has Traefik learn that.
@@ -16,16 +16,16 @@ pub fn blind(objects: &[&Value]) -> Vec<String> {
         |one: &&Value| one["kind"] == "HelmChartConfig" && one["metadata"]["name"] == "traefik";
     let settings = objects.iter().copied().find(is_for_traefik).unwrap_or(&Value::Null);
     let other_ways = ["hostNetwork: true", "hostPort:", "proxyProtocol"];
-    if sees_callers(settings) || other_ways.iter().any(|way| says(settings, way)) {
+    if sees_callers(settings) || other_ways.iter().any(|way| contains_text(settings, way)) {
         return Vec::new();
     }
-    let believes_headers = says(settings, "forwardedHeaders");
+    let believes_headers = contains_text(settings, "forwardedHeaders");
     let blind = objects.iter().copied().filter(|one| goes_by_address(one, believes_headers));
     blind.map(title).collect()
 }
 
 /// Whether the values have this text, however they are quoted.
-fn says(settings: &Value, text: &str) -> bool {
+fn contains_text(settings: &Value, text: &str) -> bool {
     settings["spec"].to_string().replace(['"', '\\'], "").contains(text)
 }
 

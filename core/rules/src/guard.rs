@@ -175,7 +175,7 @@ fn variables(singletons: &[&Value], open: bool) -> Value {
         ("names", format!("[{names}]")),
         ("selectors", selectors(singletons)),
         ("named", "(request.namespace + '/' + request.resource.resource + '/' + object.metadata.name) in variables.names".to_owned()),
-        ("marked", says("object", MARK)),
+        ("marked", is_annotated("object", MARK)),
         // A ReplicaSet of a Deployment, a Job that somebody makes from a CronJob.
         ("owned", "has(object.metadata.ownerReferences) && object.metadata.ownerReferences.exists(owner, \
                    (owner.kind == 'Deployment' && (request.namespace + '/deployments/' + owner.name) in variables.names) || \
@@ -202,7 +202,7 @@ fn variables(singletons: &[&Value], open: bool) -> Value {
 }
 
 /// CEL: whether an object has an annotation, and that is `true`.
-fn says(object: &str, annotation: &str) -> String {
+fn is_annotated(object: &str, annotation: &str) -> String {
     let all = format!("{object}.metadata.annotations");
     format!("has({all}) && '{annotation}' in {all} && {all}['{annotation}'] == 'true'")
 }
@@ -230,9 +230,9 @@ fn ending_variables() -> [(&'static str, String); 11] {
         ("once", format!(
             "request.resource.resource == 'pods' && oldObject != null && \
              ({} || {})",
-            says("oldObject", MARK), is_labeled("oldObject")
+            is_annotated("oldObject", MARK), is_labeled("oldObject")
         )),
-        ("ended", says("oldObject", ENDED)),
+        ("ended", is_annotated("oldObject", ENDED)),
         ("over", is_over("oldObject")),
         ("held", "variables.once && has(dyn(oldObject).spec.nodeName) && !variables.over && !variables.ended && \
                   request.userInfo.username != 'system:node:' + dyn(oldObject).spec.nodeName".to_owned()),
@@ -246,7 +246,7 @@ fn ending_variables() -> [(&'static str, String); 11] {
         ("stripped", format!(
             "request.operation == 'UPDATE' && variables.once && !variables.over && !variables.ended && \
              (({}) && !({}) || ({}) && !({} && object.metadata.labels['{LABEL}'] == oldObject.metadata.labels['{LABEL}']))",
-            says("oldObject", MARK), says("object", MARK), is_labeled("oldObject"), is_labeled("object")
+            is_annotated("oldObject", MARK), is_annotated("object", MARK), is_labeled("oldObject"), is_labeled("object")
         )),
         ("hurried", format!(
             "has(request.subResource) && request.subResource == 'eviction' && has(dyn(object).deleteOptions) && {}",

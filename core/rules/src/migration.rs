@@ -65,7 +65,7 @@ pub fn outputs(pods: &[Value]) -> Value {
 }
 
 /// Whether these [`outputs`] have more than the number of a version, and so may have a secret.
-pub fn has_words(outputs: &Value) -> bool {
+pub fn has_text(outputs: &Value) -> bool {
     outputs[REPORTED].as_str().is_some_and(|text| !text.chars().all(|c| c.is_ascii_digit() || c == '.'))
 }
 

@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use crate::{
-    amount::{amount, of_pod, requested, says_it_itself},
+    amount::{amount, has_pod_resources, of_pod, requested},
     images::pod,
     object::{list, namespace},
     room::Starting,
@@ -79,7 +79,7 @@ fn weight(pod: &Value, counted: &str, ranges: &[&Value]) -> Option<u128> {
         _ => requested(container, name).or_else(|| given(ranges, "defaultRequest", name)),
     };
     let mut all = list(&pod["initContainers"]).chain(list(&pod["containers"]));
-    (says_it_itself(pod) || all.all(|container| of(container).is_some()))
+    (has_pod_resources(pod) || all.all(|container| of(container).is_some()))
         .then(|| of_pod(pod, side, name, |container| of(container).unwrap_or(0)))
 }
 

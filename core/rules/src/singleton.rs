@@ -264,20 +264,27 @@ fn refusal(object: &Value) -> Option<String> {
         }
         _ => return too_many(object, "/spec/replicas", "replicas"),
     };
-    Some(format!("{} cannot be a singleton: {why}", shown(object)))
+    Some(format!("{} cannot be a singleton: {why}", display_name(object)))
 }
 
 /// Why it may not want as many as a field says.
 fn too_many(object: &Value, field: &str, what: &str) -> Option<String> {
     let wanted = object.pointer(field).and_then(Value::as_u64).filter(|wanted| *wanted > 1)?;
-    Some(format!("{} is marked as a singleton and wants {wanted} {what}; 1 is the most", shown(object)))
+    Some(format!(
+        "{} is marked as a singleton and wants {wanted} {what}; 1 is the most",
+        display_name(object)
+    ))
 }
 
 /// An autoscaler that may start a second one.
 fn scaled_up<'a>(scaler: &Value, objects: impl IntoIterator<Item = &'a Value>) -> Option<String> {
     let most = most(scaler).filter(|most| *most > 1)?;
     let singleton = objects.into_iter().find(|object| is_marked(object) && targets(scaler, object))?;
-    Some(format!("{} may scale the singleton {} to {most}; 1 is the most", shown(scaler), shown(singleton)))
+    Some(format!(
+        "{} may scale the singleton {} to {most}; 1 is the most",
+        display_name(scaler),
+        display_name(singleton)
+    ))
 }
 
 /// Deployments and the like always; other kinds where they say how many.
@@ -290,7 +297,7 @@ fn kind(object: &Value) -> &str {
     object["kind"].as_str().unwrap_or_default()
 }
 
-fn shown(object: &Value) -> String {
+fn display_name(object: &Value) -> String {
     let name = object["metadata"]["name"].as_str().unwrap_or("?");
     honey_model::text::visible(&format!("{}/{name}", kind(object)), 200)
 }

@@ -307,7 +307,7 @@ impl Host for SshHost {
             let names: Vec<String> = steps.iter().map(script::describe).collect();
             let tell = |done: usize| {
                 if let Some(name) = names.get(done) {
-                    context.progress.tell(Event::OperationProgress {
+                    context.progress.report(Event::OperationProgress {
                         address: context.address.clone(),
                         message: visible(name, 200),
                         percent: u8::try_from(done * 100 / names.len()).ok(),

@@ -67,7 +67,7 @@ impl Policy {
     }
 
     /// Has ssh use these files.
-    pub(crate) fn tell(&self, command: &mut Command) {
+    pub(crate) fn configure(&self, command: &mut Command) {
         let each = self.files.iter().enumerate().map(|(number, path)| {
             paths::quoted(command, &format!("HONEY_KNOWN_HOSTS_{number}"), &path.to_string_lossy())
         });

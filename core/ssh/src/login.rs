@@ -27,7 +27,7 @@ pub async fn login(
     };
     let mut command = Command::new(&options.program);
     let checking = if policy.strict { "yes" } else { "accept-new" };
-    policy.tell(&mut command);
+    policy.configure(&mut command);
     command.arg("-o").arg(format!("StrictHostKeyChecking={checking}"));
     target::place(&mut command, target, options);
     command.arg("--").arg(&target.address).args(remote_command);

@@ -174,7 +174,7 @@ pub(crate) async fn open(
         .arg(format!("ConnectTimeout={}", options.connect_timeout.as_secs().max(1)))
         .arg("-o")
         .arg(if policy.strict { "StrictHostKeyChecking=yes" } else { "StrictHostKeyChecking=accept-new" });
-    policy.tell(&mut command);
+    policy.configure(&mut command);
     if policy.strict {
         command.args(["-o", "GlobalKnownHostsFile=/dev/null"]);
     }
@@ -214,7 +214,7 @@ pub(crate) async fn open(
     }
     let shown = known_hosts::host_key_in(&log);
     if let Some((kind, fingerprint)) = shown.as_ref().filter(|_| log.contains("Permanently added")) {
-        context.progress.tell(Event::Notice {
+        context.progress.report(Event::Notice {
             message: format!(
                 "recorded the host key of {} on first use: {kind} {fingerprint}",
                 resolved.shown

@@ -110,7 +110,7 @@ fn parse(bytes: &[u8], modified: u64) -> Written {
 
 impl LeaseStore {
     /// The lock as it is; none where nobody ever took it.
-    pub(crate) async fn seen(&self) -> Result<Option<VersionedLock>, Fault> {
+    pub(crate) async fn current(&self) -> Result<Option<VersionedLock>, Fault> {
         let read = match self.objects.get(&place()).await {
             Ok(read) => read,
             Err(object_store::Error::NotFound { .. }) => return Ok(None),
@@ -148,7 +148,7 @@ impl LeaseStore {
         let mode = match (seen, &guard) {
             (None, _) => PutMode::Create,
             (Some(seen), None) => PutMode::Update(seen.version.clone()),
-            (Some(seen), Some(_)) => match self.seen().await? {
+            (Some(seen), Some(_)) => match self.current().await? {
                 Some(now) if now.version == seen.version => PutMode::Overwrite,
                 _ => return Ok(false),
             },
@@ -165,7 +165,7 @@ impl LeaseStore {
             }
             Err(error) => {
                 // An answer that got lost, or comes too late, leaves the write done.
-                if self.seen().await?.is_some_and(|now| now.written.holder == next.holder) {
+                if self.current().await?.is_some_and(|now| now.written.holder == next.holder) {
                     return Ok(true);
                 }
                 match error {
@@ -186,7 +186,7 @@ impl LeaseStore {
     /// Gives the lock back for the holder with this id; false where it has another one.
     pub(crate) async fn free(&self, id: &str) -> Result<bool, Fault> {
         for _ in 0..TRIES {
-            let Some(seen) = self.seen().await? else { return Ok(true) };
+            let Some(seen) = self.current().await? else { return Ok(true) };
             if !seen.is_held_by(id) {
                 return Ok(seen.written.holder.is_none());
             }
@@ -203,7 +203,7 @@ impl LeaseStore {
         let mut watched: Option<(LockHolder, Instant)> = None;
         let mut tries = 0;
         while tries < TRIES {
-            let seen = self.seen().await?;
+            let seen = self.current().await?;
             let held = seen.as_ref().and_then(|seen| seen.written.holder.as_ref());
             let gone = match held.map(|held| (held, Self::gone(held))) {
                 None => None,
@@ -224,7 +224,7 @@ impl LeaseStore {
                             held.about.command,
                             self.options.lease.as_secs()
                         );
-                        self.options.progress.tell(Event::Notice { message });
+                        self.options.progress.report(Event::Notice { message });
                         watched = Some((held.about.clone(), Instant::now()));
                         continue;
                     }
@@ -246,7 +246,7 @@ impl LeaseStore {
                 if let (Some(held), Some(why)) = (held, gone) {
                     let (who, command) = (&held.about.who, &held.about.command);
                     let message = format!("took the lock over from {who} ({command}): {why}");
-                    self.options.progress.tell(Event::Notice { message });
+                    self.options.progress.report(Event::Notice { message });
                 }
                 return Ok(LeaseLock::hold(self.clone(), number, next));
             }
@@ -331,7 +331,7 @@ async fn beat(store: LeaseStore, number: u64, mut held: Held, lost: Arc<AtomicBo
         tokio::time::sleep(every).await;
         held.about.heartbeat_ms = (store.options.now)();
         let beaten = async {
-            match store.seen().await? {
+            match store.current().await? {
                 Some(seen) if seen.is_held_by(&held.about.id) => {
                     store.swap(Some(&seen), &Written { number, holder: Some(held.clone()) }).await
                 }
@@ -348,7 +348,7 @@ async fn beat(store: LeaseStore, number: u64, mut held: Held, lost: Arc<AtomicBo
             Err(fault) => {
                 let message = format!("the lock's heartbeat failed and is tried again: {fault}");
                 let (origin, level) = ("state".to_owned(), "warn".to_owned());
-                store.options.progress.tell(Event::Log { origin, level, message });
+                store.options.progress.report(Event::Log { origin, level, message });
             }
         }
     }
@@ -360,7 +360,7 @@ impl Lock for LeaseLock {
         if self.lost.load(Ordering::SeqCst) {
             return Err(self.lost("somebody else took it"));
         }
-        match self.store.seen().await? {
+        match self.store.current().await? {
             Some(seen) if seen.is_held_by(&self.id) => {
                 *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(seen);
                 Ok(())

@@ -347,11 +347,11 @@ impl StateStore for Store {
     }
 
     async fn lock_holder(&self) -> Result<Option<LockHolder>, Fault> {
-        Ok(self.lease.seen().await?.and_then(VersionedLock::holder))
+        Ok(self.lease.current().await?.and_then(VersionedLock::holder))
     }
 
     async fn at_work(&self) -> Result<bool, Fault> {
-        Ok(self.lease.seen().await?.is_some_and(|seen| self.lease.at_work(&seen)))
+        Ok(self.lease.current().await?.is_some_and(|seen| self.lease.at_work(&seen)))
     }
 
     async fn break_lock(&self, id: &str) -> Result<(), Fault> {
@@ -396,7 +396,7 @@ impl StateStore for Store {
         let (journal, records, torn) = self.runs.open(run).await?;
         if torn {
             let message = format!("the last record of run {run} was cut short by a crash and is left out");
-            self.lease.options.progress.tell(Event::Notice { message });
+            self.lease.options.progress.report(Event::Notice { message });
         }
         Ok((journal, records))
     }

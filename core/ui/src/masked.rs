@@ -3,7 +3,7 @@
 
 use std::iter::repeat_n;
 
-use honey_model::{kubernetes::says_secret, text::is_unsafe};
+use honey_model::{kubernetes::declares_secret, text::is_unsafe};
 
 /// Files of manifests end so.
 const MANIFESTS: [&str; 3] = [".yaml", ".yml", ".json"];
@@ -21,7 +21,7 @@ pub(crate) fn masked(file: &str, content: &str) -> String {
         return shown;
     }
     for document in documents(content) {
-        match document.lines().any(says_secret) {
+        match document.lines().any(declares_secret) {
             true => document.split_inclusive('\n').for_each(|line| keep_key(line, &mut shown)),
             false => tables(document, &mut shown),
         }

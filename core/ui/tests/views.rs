@@ -261,21 +261,23 @@ fn a_plan_as_json_holds_what_people_see_and_no_raw_values() {
 fn a_run_is_recorded_and_summed_up() {
     let view = ProgressView::start(Show::Nothing, Theme::plain());
     let progress = view.progress();
-    progress.tell(Event::PhaseStarted { phase: "apply".into(), total: Some(3) });
-    progress.tell(Event::OperationFinished {
+    progress.report(Event::PhaseStarted { phase: "apply".into(), total: Some(3) });
+    progress.report(Event::OperationFinished {
         address: address("hetzner/machine/node-1"),
         action: "create".into(),
         took: Duration::from_millis(1200),
     });
     let fault = Fault::new(FaultClass::Quota, Code::read("hetzner::limit"), "the server limit is reached")
         .with_help("raise it");
-    progress
-        .tell(Event::OperationFailed { address: address("hetzner/machine/node-2"), fault: Box::new(fault) });
-    progress.tell(Event::OperationSkipped {
+    progress.report(Event::OperationFailed {
+        address: address("hetzner/machine/node-2"),
+        fault: Box::new(fault),
+    });
+    progress.report(Event::OperationSkipped {
         address: address("hetzner/host/node-2"),
         because: address("hetzner/machine/node-2"),
     });
-    progress.tell(Event::PhaseFinished { phase: "apply".into(), took: Duration::from_secs(75) });
+    progress.report(Event::PhaseFinished { phase: "apply".into(), took: Duration::from_secs(75) });
     view.record_warnings(&[Diagnostic::warning(honey_model::codes::IMAGE_NOT_PINNED, "the tag may move")]);
     let record = view.finish();
     assert_eq!((record.finished, record.failed.len(), record.skipped.len()), (1, 1, 1));

@@ -64,7 +64,7 @@ pub(crate) fn cargo(arguments: &[&str]) -> Command {
 /// output stays one document.
 pub(crate) fn run(mut command: Command) -> Result<(), Failure> {
     let program = command.get_program().to_string_lossy().into_owned();
-    let shown = shown(&command);
+    let shown = display_command(&command);
     command.stdout(std::io::stderr());
     let status = command.status().map_err(|error| Failure::Start { program, error })?;
     if status.success() { Ok(()) } else { Err(Failure::Tool(shown)) }
@@ -78,7 +78,7 @@ pub(crate) fn output(mut command: Command) -> Result<(Option<i32>, String), Fail
     Ok((output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 
-fn shown(command: &Command) -> String {
+fn display_command(command: &Command) -> String {
     let arguments = std::iter::once(command.get_program()).chain(command.get_args());
     arguments.map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>().join(" ")
 }

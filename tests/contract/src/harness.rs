@@ -418,7 +418,7 @@ impl Harness {
             desired: wanted.filter(|_| !removing),
             resume: last.as_ref().map(|(_, progress)| progress),
         };
-        self.plugin.apply(&context, request).await.map(shown)
+        self.plugin.apply(&context, request).await.map(as_value)
     }
 
     async fn read(
@@ -429,7 +429,7 @@ impl Harness {
         desired: Option<&Value>,
     ) -> Result<Value, Fault> {
         self.plugin.begin_observation();
-        self.plugin.read(context, Target { kind, id, desired, recorded: None }).await.map(shown)
+        self.plugin.read(context, Target { kind, id, desired, recorded: None }).await.map(as_value)
     }
 
     async fn ability(
@@ -481,7 +481,7 @@ impl Harness {
 }
 
 /// An object as a value; null where there is none.
-fn shown(found: Option<Found>) -> Value {
+fn as_value(found: Option<Found>) -> Value {
     found.map_or(Value::Null, |found| {
         json!({"id": found.id, "attributes": found.attributes, "outputs": found.outputs, "ownership": found.ownership})
     })

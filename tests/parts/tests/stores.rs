@@ -122,8 +122,8 @@ async fn breaking(database: &str, words: &'static str) -> String {
                     tokio::select! {
                         read = client.read(&mut asked) => {
                             let Ok(count @ 1..) = read else { return };
-                            let has_words = String::from_utf8_lossy(&asked[..count]).contains(words);
-                            breaks = has_words && !is_broken.swap(true, Ordering::SeqCst);
+                            let has_text = String::from_utf8_lossy(&asked[..count]).contains(words);
+                            breaks = has_text && !is_broken.swap(true, Ordering::SeqCst);
                             database.write_all(&asked[..count]).await.unwrap();
                         }
                         // It answers once the transaction is done.

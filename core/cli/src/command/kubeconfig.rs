@@ -93,7 +93,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                 context.output.data(access.text.expose_str().unwrap_or_default())?;
             } else {
                 write(&path, &access.text)?;
-                lines.push(format!("written to {}; to use it: {}", shown_path(&path), export(&path)));
+                lines.push(format!("written to {}; to use it: {}", display_path(&path), export(&path)));
                 shown["file"] = json!(path);
             }
         }
@@ -195,7 +195,7 @@ async fn through(
             whose.line(),
             access.context,
             tunnel.address,
-            shown_path(&path),
+            display_path(&path),
             export(&path)
         );
         context.output.show(|_| message.clone(), &shown)?;
@@ -222,7 +222,7 @@ pub(super) fn own_folder(wired: &Wired) -> PathBuf {
 }
 
 /// Relative to where the operator stands, where that is shorter.
-fn shown_path(path: &Path) -> String {
+fn display_path(path: &Path) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     honey_model::text::visible(&path.strip_prefix(here).unwrap_or(path).to_string_lossy(), 300)
 }
@@ -239,7 +239,7 @@ fn write(path: &Path, text: &Secret) -> Result<(), Failure> {
 }
 
 fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
-    let text = format!("{} cannot be written: {error}", shown_path(path));
+    let text = format!("{} cannot be written: {error}", display_path(path));
     Failure::Diagnostics(Exit::Failed, vec![Diagnostic::error(codes::KUBECONFIG_NOT_WRITTEN, text)])
 }
 
@@ -267,8 +267,9 @@ fn merge_into(path: &Path, access: &Secret) -> Result<Merged, Failure> {
     check(path)?;
     let _lock = private_file::FileLock::take(path).map_err(|error| match error.kind() {
         std::io::ErrorKind::AlreadyExists => {
-            let text = format!("another program is at work on {}: its lock file is there", shown_path(path));
-            let help = format!("when nothing is, remove {}.lock", shown_path(path));
+            let text =
+                format!("another program is at work on {}: its lock file is there", display_path(path));
+            let help = format!("when nothing is, remove {}.lock", display_path(path));
             Failure::Diagnostics(
                 Exit::Failed,
                 vec![Diagnostic::error(codes::KUBECONFIG_NOT_WRITTEN, text).with_help(help)],
@@ -302,7 +303,7 @@ fn check_place(wired: &Wired, path: &Path) -> Result<(), Failure> {
     if there.expose().is_empty() || known.is_some_and(|known| known.iter().all(is_own)) {
         return Ok(());
     }
-    let file = shown_path(path);
+    let file = display_path(path);
     let text = format!("`{file}` exists already, and has more than the clusters of this project");
     let help = format!("`honey kubeconfig --merge {file}` adds to a kubeconfig; else name another file");
     Err(Failure::usage(Diagnostic::error(codes::FILE_EXISTS, text).with_help(help)))
@@ -324,7 +325,7 @@ fn existing(path: &Path) -> Result<Vec<u8>, Failure> {
         Ok(bytes) => Ok(bytes),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => {
-            let text = format!("{} cannot be read: {error}", shown_path(path));
+            let text = format!("{} cannot be read: {error}", display_path(path));
             Err(Failure::Diagnostics(
                 Exit::Failed,
                 vec![Diagnostic::error(codes::KUBECONFIG_NOT_WRITTEN, text)],
@@ -334,20 +335,22 @@ fn existing(path: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 fn no_kubeconfig(path: &Path, why: &str) -> Failure {
-    let finding =
-        Diagnostic::error(codes::NOT_A_KUBECONFIG, format!("{} {why}; it was not touched", shown_path(path)));
+    let finding = Diagnostic::error(
+        codes::NOT_A_KUBECONFIG,
+        format!("{} {why}; it was not touched", display_path(path)),
+    );
     let help = "name another file with `--merge FILE`, or write a file of its own with `--output FILE`";
     Failure::Diagnostics(Exit::Failed, vec![finding.with_help(help)])
 }
 
 fn summary(path: &Path, merged: &Merged, name: &str) -> String {
-    let file = shown_path(path);
+    let file = display_path(path);
     match merged {
         Merged { changed: false, .. } => format!("{file} has it already"),
         Merged { backup: Some(kept), .. } => {
             format!(
                 "merged into {file}, which is kept as {}; to use it: kubectl --context {name}",
-                shown_path(kept)
+                display_path(kept)
             )
         }
         Merged { backup: None, .. } => format!("written to {file}; to use it: kubectl --context {name}"),

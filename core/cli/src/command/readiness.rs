@@ -52,14 +52,14 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             (Some(webhook), Some(own)) => watch_within(&wired.session, webhook, own).await?,
             _ => each(wired, arguments, webhook.as_ref()).await?,
         };
-        let shown = shown(context, found);
+        let shown = view_of(context, found);
         context.output.show(|theme| shown.human(theme), &shown)?;
         Ok(if shown.page.outcome == Outcome::Failed { Exit::Failed } else { Exit::Done })
     })
 }
 
 /// Without the warnings that are acknowledged.
-fn shown(context: &Context, found: Vec<(String, Vec<Check>)>) -> Readiness {
+fn view_of(context: &Context, found: Vec<(String, Vec<Check>)>) -> Readiness {
     let (mut all, mut standbys) = (Vec::new(), Vec::new());
     for (name, checks) in found {
         let mut checks = Page::new(checks).without(|code| context.output.is_acknowledged(code)).checks;

@@ -50,13 +50,13 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         context.output.warnings(&ended.warnings, &Context::reader());
         let holds = ended.holds();
         let warnings = context.output.unacknowledged(&ended.warnings);
-        let shown = shown(rehearsal::Rehearsal { warnings, ..ended });
+        let shown = view_of(rehearsal::Rehearsal { warnings, ..ended });
         context.output.show(|theme| shown.human(theme), &shown)?;
         Ok(if holds { Exit::Done } else { Exit::Failed })
     })
 }
 
-fn shown(ended: rehearsal::Rehearsal) -> Rehearsal {
+fn view_of(ended: rehearsal::Rehearsal) -> Rehearsal {
     let result = if ended.holds() { RunResult::Done } else { RunResult::Failed };
     let step = |tried: rehearsal::Tried| StepView {
         name: tried.step.name().to_owned(),

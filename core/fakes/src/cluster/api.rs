@@ -24,12 +24,12 @@ use super::{
 /// How often a wait looks.
 const POLL: Duration = Duration::from_millis(500);
 
-fn shown(name: &ObjectName) -> String {
+fn display_name(name: &ObjectName) -> String {
     format!("{}/{}", name.kind, name.name)
 }
 
 fn missing(name: &ObjectName) -> Fault {
-    Fault::new(FaultClass::NotFound, codes::API_FORBIDDEN, format!("there is no {}", shown(name)))
+    Fault::new(FaultClass::NotFound, codes::API_FORBIDDEN, format!("there is no {}", display_name(name)))
 }
 
 fn readiness(one: &One, name: &ObjectName) -> Result<Readiness, Fault> {
@@ -107,7 +107,7 @@ impl Cluster for FakeCluster {
     }
 
     async fn get(&self, _context: &CallContext, name: &ObjectName) -> Result<Option<Value>, Fault> {
-        self.call("get", shown(name), |one| Ok(one.objects.get(&full(name)).cloned())).await
+        self.call("get", display_name(name), |one| Ok(one.objects.get(&full(name)).cloned())).await
     }
 
     async fn list(
@@ -135,7 +135,7 @@ impl Cluster for FakeCluster {
         object: &Value,
         _earlier: Option<&Value>,
     ) -> Result<Option<Value>, Fault> {
-        let name = shown(&name_of(object)?);
+        let name = display_name(&name_of(object)?);
         let work = |one: &mut One| {
             let (name, left) = one.objects.merged(object)?;
             admit(&one.objects, &name, &left).map(|()| Some(left))
@@ -144,7 +144,7 @@ impl Cluster for FakeCluster {
     }
 
     async fn apply(&self, _context: &CallContext, object: &Value, _force: bool) -> Result<Value, Fault> {
-        let name = shown(&name_of(object)?);
+        let name = display_name(&name_of(object)?);
         let object = object.clone();
         let work = move |one: &mut One| {
             let (name, left) = one.objects.merged(&object)?;
@@ -168,12 +168,12 @@ impl Cluster for FakeCluster {
     }
 
     async fn create(&self, _context: &CallContext, object: &Value) -> Result<(), Fault> {
-        let name = shown(&name_of(object)?);
+        let name = display_name(&name_of(object)?);
         let object = object.clone();
         let work = move |one: &mut One| {
             let (name, made) = one.objects.merged(&object)?;
             if one.objects.get(&name).is_some() {
-                let text = format!("there is a {} already", shown(&name));
+                let text = format!("there is a {} already", display_name(&name));
                 return Err(Fault::new(FaultClass::Conflict, codes::API_CONFLICT, text));
             }
             admit(&one.objects, &name, &made)?;
@@ -188,7 +188,7 @@ impl Cluster for FakeCluster {
         name: &ObjectName,
         patch: &Value,
     ) -> Result<(), Fault> {
-        let (shown, name, patch) = (shown(name), full(name), patch.clone());
+        let (shown, name, patch) = (display_name(name), full(name), patch.clone());
         let work = move |one: &mut One| {
             let mut after = one.objects.get(&name).cloned().ok_or_else(|| missing(&name))?;
             merge(&mut after, &patch);
@@ -204,7 +204,7 @@ impl Cluster for FakeCluster {
         name: &ObjectName,
         patch: &Value,
     ) -> Result<(), Fault> {
-        let (shown, name, patch) = (shown(name), full(name), patch.clone());
+        let (shown, name, patch) = (display_name(name), full(name), patch.clone());
         self.send("patch-status", shown, move |one: &mut One| one.objects.patch(&name, &patch)).await
     }
 
@@ -222,11 +222,11 @@ impl Cluster for FakeCluster {
             one.objects.remove(&full(name));
             Ok(())
         };
-        self.call("delete", shown(name), work).await
+        self.call("delete", display_name(name), work).await
     }
 
     async fn readiness(&self, _context: &CallContext, name: &ObjectName) -> Result<Readiness, Fault> {
-        self.call("readiness", shown(name), |one| readiness(one, &full(name))).await
+        self.call("readiness", display_name(name), |one| readiness(one, &full(name))).await
     }
 
     async fn wait_ready(
@@ -241,7 +241,7 @@ impl Cluster for FakeCluster {
                 let text = "stopped while it waited";
                 return Err(Fault::new(FaultClass::Canceled, codes::STOPPED_BY_OPERATOR, text));
             }
-            match self.call("wait-ready", shown(name), |one| readiness(one, &full(name))).await? {
+            match self.call("wait-ready", display_name(name), |one| readiness(one, &full(name))).await? {
                 Readiness::Ready => return Ok(()),
                 Readiness::Progressing { message } | Readiness::Failed { message } => {
                     if started.elapsed() > limit {
@@ -262,14 +262,14 @@ impl Cluster for FakeCluster {
             one.objects.insert(name, workload);
             Ok(())
         };
-        self.call("scale", shown(name), work).await
+        self.call("scale", display_name(name), work).await
     }
 
     async fn pods_of(&self, _context: &CallContext, name: &ObjectName) -> Result<Vec<Value>, Fault> {
         let pods = |one: &mut One| {
             Ok(controllers::pods_of(&one.objects, &full(name)).into_iter().map(|(_, pod)| pod).collect())
         };
-        self.call("pods-of", shown(name), pods).await
+        self.call("pods-of", display_name(name), pods).await
     }
 
     async fn nodes(&self, _context: &CallContext) -> Result<Vec<NodeStatus>, Fault> {
@@ -309,7 +309,7 @@ impl Cluster for FakeCluster {
 
     async fn evict(&self, _context: &CallContext, pod: &Value) -> Result<Eviction, Fault> {
         let name = name_of(pod)?;
-        self.call("evict", shown(&name), |one| Ok(budgets::evict(&mut one.objects, &name, pod))).await
+        self.call("evict", display_name(&name), |one| Ok(budgets::evict(&mut one.objects, &name, pod))).await
     }
 
     async fn forget_pod(&self, _context: &CallContext, pod: &Value) -> Result<(), Fault> {
@@ -318,6 +318,6 @@ impl Cluster for FakeCluster {
             one.objects.remove(&name);
             Ok(())
         };
-        self.call("forget-pod", shown(&name), work).await
+        self.call("forget-pod", display_name(&name), work).await
     }
 }

@@ -172,7 +172,7 @@ fn unseen_names(observed: &Observed, state: &State, gone: &[Address]) -> Option<
         .iter()
         .filter(is_one)
         .filter_map(|(address, _)| match observed.resources.get(address) {
-            Some(Observation::Failed(fault)) if fault.says_absent() => Some((address, &**fault)),
+            Some(Observation::Failed(fault)) if fault.means_absent() => Some((address, &**fault)),
             _ => None,
         })
         .collect();

@@ -14,7 +14,7 @@ use crate::{FlowError, Session, applied::Applied};
 pub(crate) async fn note(session: &Session, entry: HistoryEntry) {
     if let Err(fault) = session.ports.store.remember(entry).await {
         let message = format!("this is missing in `honey history`: {fault}");
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
 }
 

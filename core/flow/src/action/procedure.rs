@@ -56,7 +56,7 @@ pub async fn open<'a, W: Serialize + DeserializeOwned>(
             && let Some(earlier) = serde_json::from_value(request.what).ok().filter(same)
         {
             let message = format!("going on with the run {run}");
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
             return Ok((procedure, earlier));
         }
         return Err(unfinished::refused(store, &run).await);
@@ -104,7 +104,7 @@ pub(super) async fn set_aside(
     if found.is_some_and(|(_, request)| is_meant(request)) {
         Box::pin(abandoned_run::set_aside(session, &run, why)).await?;
         let message = format!("the unfinished run {run} is set aside: {why}");
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
     Ok(())
 }

@@ -117,7 +117,7 @@ async fn locked(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
     for step in RehearsalStep::ALL {
         let began = Instant::now();
         let phase = format!("rehearsal: {}", step.name());
-        session.progress.tell(Event::PhaseStarted { phase: phase.clone(), total: None });
+        session.progress.report(Event::PhaseStarted { phase: phase.clone(), total: None });
         let found = match step {
             RehearsalStep::Start => steps::start(session, &state, to).await,
             RehearsalStep::Ready => steps::ready(session, &state, to).await,
@@ -131,7 +131,7 @@ async fn locked(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
             let text = "stopped as asked; no name was touched and no singleton started";
             return Err(Fault::new(FaultClass::Canceled, codes::STOPPED_BY_OPERATOR, text).into());
         }
-        session.progress.tell(Event::PhaseFinished { phase, took: began.elapsed() });
+        session.progress.report(Event::PhaseFinished { phase, took: began.elapsed() });
         let holds = found.is_ok();
         let detail = found.unwrap_or_else(|problem| problem);
         steps.push(Tried { step, holds, detail, seconds: began.elapsed().as_secs_f64() });

@@ -173,7 +173,7 @@ async fn uncordon(session: &Session, instance: &str, ledger: &Ledger) {
                 "{0} stays cordoned: {fault}; `honey node uncordon {0} --provider {instance}` lets it take pods again",
                 visible(&node, 80)
             );
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
         }
     }
 }

@@ -97,7 +97,7 @@ pub async fn after_cutover(
         format!("after the cutover to `{}` these checks failed: {}", moved.to, listed(&names, NAMED));
     let because = visible(&because, 400);
     let message = format!("{because}; going back to `{}`", moved.from);
-    session.progress.tell(Event::Notice { message });
+    session.progress.report(Event::Notice { message });
     let plan = CutoverPlan { because: Some(because.clone()), ..plan };
     match Box::pin(cutover::run(back, &plan, &plan.run_name())).await {
         Ok(returned) if returned.active == moved.from => {

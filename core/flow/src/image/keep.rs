@@ -28,7 +28,7 @@ pub(crate) async fn keep(session: &Session, state: &State, plan: &Plan) {
     if !session.config.registries.values().any(|registry| keeps(&registry.plugin)) {
         return;
     }
-    let tell = |message: String| session.progress.tell(Event::Notice { message });
+    let tell = |message: String| session.progress.report(Event::Notice { message });
     let revisions = match session.revisions(state).await {
         Ok(revisions) => revisions,
         // One that cannot be read may need what would go.

@@ -118,7 +118,7 @@ async fn pull(context: &CallContext, cluster: &dyn Cluster, pod: Value) -> Resul
             if matches!(fault.class, FaultClass::Forbidden | FaultClass::Invalid | FaultClass::Quota) =>
         {
             let message = format!("the images of a singleton are not pulled beforehand: {fault}");
-            context.progress.tell(Event::Notice { message });
+            context.progress.report(Event::Notice { message });
             return Ok(());
         }
         made => made?,

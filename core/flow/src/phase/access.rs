@@ -149,7 +149,7 @@ async fn first_answer(
 }
 
 async fn read(session: &Session, context: &CallContext, server: &Server) -> Result<Secret, Fault> {
-    session.progress.tell(Event::OperationProgress {
+    session.progress.report(Event::OperationProgress {
         address: context.address.clone(),
         message: format!("asking {}", server.name),
         percent: None,

@@ -27,13 +27,13 @@ fn secure(served: &[Served]) -> impl Iterator<Item = &Served> {
 }
 
 /// Each certificate, where it was shown.
-fn shown(served: &[Served]) -> impl Iterator<Item = (&Served, &Certificate)> {
+fn certificates_of(served: &[Served]) -> impl Iterator<Item = (&Served, &Certificate)> {
     secure(served).filter_map(|one| Some((one, one.answer.certificate.as_ref()?)))
 }
 
 /// The one that ends first, and where it was shown; none where no machine shows one.
 pub(crate) fn first_to_end(served: &[Served]) -> Option<(&Served, &Certificate)> {
-    shown(served).min_by_key(|(_, certificate)| certificate.valid.until)
+    certificates_of(served).min_by_key(|(_, certificate)| certificate.valid.until)
 }
 
 /// Judges each by the name that it was shown for. Behind an edge that may take any (`may_take_any`) visitors see the edge's
@@ -47,7 +47,7 @@ pub(crate) fn judge(served: &[Served], may_take_any: bool, now: i64) -> Certific
     let doubtful = |text: String, help: &str| {
         Certificates::Doubtful(Diagnostic::warning(codes::CERTIFICATE_UNFIT, text).with_help(help))
     };
-    let misfit = shown(served).find_map(|(one, certificate)| {
+    let misfit = certificates_of(served).find_map(|(one, certificate)| {
         Some(format!("{}: {}", place(one), misfit(certificate, &one.page.host, now)?))
     });
     match misfit {

@@ -217,7 +217,7 @@ async fn believe(session: &Session, instance: &str, server: &Server, fault: &Fau
         server.name,
         visible(&fault.to_string(), 200)
     );
-    session.progress.tell(Event::Notice { message });
+    session.progress.report(Event::Notice { message });
 }
 
 /// The same queries without the pods that the API knows and that are no singleton's: a chart may give its Jobs and its other

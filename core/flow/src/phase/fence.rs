@@ -254,7 +254,7 @@ async fn switch_all_off(session: &Session, instance: &str) -> Result<(), Fault> 
         Ok::<_, Fault>((server.name.clone(), how))
     });
     for (name, how) in futures::future::try_join_all(fenced).await? {
-        session.progress.tell(Event::Notice { message: format!("{instance}/{name}: {how}") });
+        session.progress.report(Event::Notice { message: format!("{instance}/{name}: {how}") });
     }
     Ok(())
 }

@@ -68,7 +68,7 @@ pub(crate) async fn where_silenced(
     let done = futures::future::try_join_all(stay.map(async |server| {
         let message =
             format!("{instance}/{}: its vendor gives it a fresh system, unless it answers", server.name);
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
         reinstall(session, instance, server, &then).await
     }));
     done.await.map(drop)

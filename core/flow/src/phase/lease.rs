@@ -42,7 +42,7 @@ pub(crate) async fn run_out(session: &Session, instance: &str, why: Fault) -> Re
     if !left().is_zero() {
         let message =
             format!("{why}; its singletons have leases, which run out within {} seconds", left().as_secs());
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
     let context = session.reading(&start_fence_address(instance));
     while !left().is_zero() {

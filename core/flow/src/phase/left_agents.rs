@@ -28,7 +28,7 @@ pub(crate) async fn stop_all(
     for agent in nodes(session, instance).await? {
         if left.contains(&&agent.k3s_address(instance)) {
             let how = stop(session, instance, &agent, false).await?;
-            session.progress.tell(Event::Notice { message: format!("{instance}/{}: {how}", agent.name) });
+            session.progress.report(Event::Notice { message: format!("{instance}/{}: {how}", agent.name) });
         }
     }
     Ok(())

@@ -58,7 +58,7 @@ mod tests {
     use serde_json::json;
 
     /// What becomes of an agent that nobody wants any more and that gives this fault over ssh, with its baseline.
-    fn seen(machine: Option<Observation>, class: FaultClass, stays: bool) -> [Observation; 2] {
+    fn observations(machine: Option<Observation>, class: FaultClass, stays: bool) -> [Observation; 2] {
         let found = Found::new("1", json!({}), json!({}), Ownership::Ours);
         let schema = KindSchema { stays, ..KindSchema::default() };
         let (mut observed, mut state) = (Observed::default(), State::empty("l"));
@@ -85,14 +85,14 @@ mod tests {
             (gone.clone(), FaultClass::Forbidden),
             (there.clone(), FaultClass::Timeout),
         ] {
-            let [agent, host] = seen(machine, class, false);
+            let [agent, host] = observations(machine, class, false);
             assert!(matches!(agent, Observation::Found(_)), "its node leaves: {agent:?}");
             assert_eq!(host, Observation::Absent);
         }
         for (machine, class, stays) in
             [(there, FaultClass::Forbidden, false), (gone, FaultClass::Timeout, true)]
         {
-            let [agent, _] = seen(machine, class, stays);
+            let [agent, _] = observations(machine, class, stays);
             let Observation::Failed(fault) = &agent else { panic!("somebody has to look: {agent:?}") };
             let advice = "`honey node replace agent-2 --provider a --machine-is-off`";
             assert_eq!(

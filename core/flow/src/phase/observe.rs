@@ -56,14 +56,14 @@ pub(crate) async fn observe_part(
         (desired.resources, rest) = all.into_iter().partition(|(address, _)| part.has(address));
     }
     let total = desired.resources.len();
-    session.progress.tell(Event::PhaseStarted { phase: "refresh".to_owned(), total: Some(total) });
+    session.progress.report(Event::PhaseStarted { phase: "refresh".to_owned(), total: Some(total) });
     for driver in session.ports.drivers.values().chain(&session.driver(honey_lowering::spec::DRIVER)) {
         driver.begin_observation();
     }
     let mut run = Run::new(session, desired, state);
     run.replacing = replacing.iter().cloned().collect();
     run.observe_all(&orphans).await;
-    session.progress.tell(Event::PhaseFinished { phase: "refresh".to_owned(), took: started.elapsed() });
+    session.progress.report(Event::PhaseFinished { phase: "refresh".to_owned(), took: started.elapsed() });
     let mut desired = run.normal;
     desired.resources.append(&mut rest);
     ObservationResult { observed: Observed { resources: run.answers }, desired, diagnostics: run.diagnostics }
@@ -356,7 +356,7 @@ async fn read_wanted(
         let is_named = schema.is_some_and(|schema| schema.names_existing(&checked.desired));
         found = match driver.read(&context, Target { id: None, ..target }).await {
             // Whether another one can be made, the apply asks.
-            Err(fault) if !is_named && fault.says_absent() => Ok(None),
+            Err(fault) if !is_named && fault.means_absent() => Ok(None),
             other => other,
         };
     }

@@ -177,7 +177,7 @@ pub async fn can_be_made_anew(session: &Session, instance: &str, machine: &Addre
     }
     let target = Target { kind: &wanted.kind, id: None, desired: Some(&checked.desired), recorded: None };
     let found = match driver.read(&session.reading(&another), target).await {
-        Err(fault) if wanted.lifecycle.adopt && fault.says_absent() => None,
+        Err(fault) if wanted.lifecycle.adopt && fault.means_absent() => None,
         other => other?,
     };
     if wanted.lifecycle.adopt && found.is_none() {

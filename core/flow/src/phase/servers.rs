@@ -243,7 +243,7 @@ async fn read_configuration(
             honey_model::Observation::Found(found) if is_taken(&address, &found) => {
                 outputs.insert(address, (found.id, found.outputs));
             }
-            honey_model::Observation::Failed(fault) if !fault.says_absent() => failed = Some(*fault),
+            honey_model::Observation::Failed(fault) if !fault.means_absent() => failed = Some(*fault),
             _ => {}
         }
     }

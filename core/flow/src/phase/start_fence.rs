@@ -129,7 +129,7 @@ async fn found(session: &Session, instance: &str) -> Result<Raising, Fault> {
             "{} {} is not as honey left it: `{instance}` is not fenced by it",
             swap.record_type, swap.name
         );
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
     Ok(found)
 }
@@ -161,7 +161,7 @@ pub(crate) async fn raise_alone(session: &Session, instance: &str) {
     if let Err(fault) = raised.await {
         let message =
             format!("`{instance}` is not fenced: {fault}; do not switch its machines on as they are");
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
 }
 
@@ -229,7 +229,7 @@ pub(crate) async fn try_to_lower(session: &Session, instance: &str) {
         let message = format!(
             "{fault}; until `honey apply --provider {instance}`, k3s and singletons may not start there"
         );
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
 }
 

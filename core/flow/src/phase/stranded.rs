@@ -134,7 +134,7 @@ async fn keep_forgetting(
         };
         let message = FlowError::Fault(fault).with_next_step();
         if told.insert(message.clone()) {
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
         }
     }
 }

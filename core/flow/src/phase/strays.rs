@@ -61,8 +61,8 @@ impl Stray {
     }
 }
 
-/// What the looks at record sets showed beside them.
-pub(crate) fn seen(observed: &Observed, desired: &Desired) -> Vec<Diagnostic> {
+/// What the readings of record sets found beside them.
+pub(crate) fn check(observed: &Observed, desired: &Desired) -> Vec<Diagnostic> {
     let mut strays: Vec<Stray> = Vec::new();
     for wanted in desired.resources.values().filter(|wanted| wanted.kind == RECORD_SET) {
         let Some(Observation::Found(found)) = observed.resources.get(&wanted.address) else { continue };
@@ -139,7 +139,7 @@ mod tests {
     use honey_model::{Address, Desired, Found, Observation, Observed, Ownership, Record, Resource, State};
     use serde_json::json;
 
-    use super::{is_taken, seen};
+    use super::{check, is_taken};
 
     fn set(record_type: &str) -> Resource {
         let address = honey_model::Address::of(&["dns", "example.com", record_type, "api"]);
@@ -163,11 +163,11 @@ mod tests {
         observed.resources.insert(set("A").address, Observation::Found(Box::new(found)));
         let mut desired = Desired::default();
         desired.add(set("A")).unwrap();
-        let summaries: Vec<String> = seen(&observed, &desired).into_iter().map(|one| one.summary).collect();
+        let summaries: Vec<String> = check(&observed, &desired).into_iter().map(|one| one.summary).collect();
         assert_eq!(summaries.len(), 2, "{summaries:?}");
         assert!(summaries[0].starts_with("AAAA of api.example.com leads to 2001:db8::1"), "{summaries:?}");
         desired.add(set("AAAA")).unwrap();
-        assert_eq!(seen(&observed, &desired).len(), 1);
+        assert_eq!(check(&observed, &desired).len(), 1);
     }
 
     #[test]

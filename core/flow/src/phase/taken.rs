@@ -102,7 +102,7 @@ async fn take_back(
         if let Some(value) = place.taken_out(&there) {
             session.ports.secrets.put(name, &value).await?;
             let message = format!("`{name}` is not kept here: it stays as the cluster of `{holder}` has it");
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
             return Ok(None);
         }
         hidden.get_or_insert(place);

@@ -122,7 +122,7 @@ pub(super) async fn clear_place(
     }
     let message =
         format!("{}: the node of the machine before it leaves the cluster", server_name(&context.address));
-    context.progress.tell(Event::Notice { message });
+    context.progress.report(Event::Notice { message });
     remove_node(api, name).await
 }
 

@@ -362,7 +362,7 @@ impl K3s {
             return Err(fault);
         }
         let message = format!("{} joined half-way before: it joins anew", server_name(&context.address));
-        context.progress.tell(Event::Notice { message });
+        context.progress.report(Event::Notice { message });
         incomplete_join::set_aside(&self.connections, context, host).await?;
         self.connections.run(context, host, steps).await.map_err(token::without_tokens)
     }
@@ -386,7 +386,7 @@ impl K3s {
             let Some(config) = config_file(desired, &Entry::Join { address, token }) else { continue };
             let message =
                 format!("{}: the join token was rotated, it starts anew", server_name(&context.address));
-            context.progress.tell(Event::Notice { message });
+            context.progress.report(Event::Notice { message });
             let with_it = steps.iter().map(|step| match step {
                 Step::File { path, mode, .. } if path == CONFIG_PATH => {
                     Step::File { path: path.clone(), mode: *mode, content: Content::Secret(config.clone()) }
@@ -417,7 +417,7 @@ impl K3s {
         match self.take_off(context, &host).await {
             Err(fault) if !prior.machine_stays && is_not_reached(&fault) => {
                 let message = format!("{}: not reached, k3s goes with its machine", host.address);
-                context.progress.tell(Event::Notice { message });
+                context.progress.report(Event::Notice { message });
             }
             other => other?,
         }
@@ -437,7 +437,7 @@ impl K3s {
             return self.connections.run(context, host, &[Step::K3sUninstall]).await;
         }
         let message = format!("{} has another cluster by now, which stays", host.address);
-        context.progress.tell(Event::Notice { message });
+        context.progress.report(Event::Notice { message });
         Ok(())
     }
 }

@@ -59,7 +59,7 @@ pub(super) async fn others_decide(
         if members.only_pause() {
             if members.all > 1 {
                 let message = "of two servers neither may be away: the API pauses while this one restarts";
-                context.progress.tell(Event::Notice { message: message.to_owned() });
+                context.progress.report(Event::Notice { message: message.to_owned() });
             }
             return Ok(());
         }

@@ -65,7 +65,7 @@ impl Relocation {
         let (context, store) = (api.context, connections.store.as_ref());
         let late = moving::start(store, api, context.address.scope(), &self.singletons, true).await?;
         for message in late {
-            context.progress.tell(Event::Notice { message });
+            context.progress.report(Event::Notice { message });
         }
         self.singletons.clear();
         self.save(context, id).await

@@ -39,7 +39,7 @@ use honey_reach::connect::Connections;
 use honey_rules::{
     active_only,
     guard::{is_open, is_policy, turned},
-    migration::{has_words, outputs},
+    migration::{has_text, outputs},
     patience,
     singleton::{self, runs},
 };
@@ -349,7 +349,7 @@ impl Kind for KubeObject {
 async fn reported(context: &CallContext, cluster: &dyn Cluster, name: &ObjectName) -> Value {
     let pods = cluster.pods_of(context, name).await.unwrap_or_default();
     let found = outputs(&pods);
-    if has_words(&found) { outputs(&cluster.masked(context, pods).await.unwrap_or_default()) } else { found }
+    if has_text(&found) { outputs(&cluster.masked(context, pods).await.unwrap_or_default()) } else { found }
 }
 
 impl KubeObject {

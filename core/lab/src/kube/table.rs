@@ -45,7 +45,7 @@ pub(super) fn of<'a>(
             let cells = columns.iter().map(|column| column.cell(object));
             let cells: Vec<Value> =
                 cells.chain(own.iter().map(|column| defined::cell(column, object))).collect();
-            json!({"cells": cells, "object": shown(object, beside)})
+            json!({"cells": cells, "object": table_row(object, beside)})
         })
         .collect();
     let definitions = columns.iter().map(Column::definition);
@@ -61,7 +61,7 @@ pub(super) fn of_one(kind: &ResourceType, object: &Value, beside: Beside) -> Val
     of(kind, [object], json!({"resourceVersion": object["metadata"]["resourceVersion"]}), beside)
 }
 
-fn shown(object: &Value, beside: Beside) -> Value {
+fn table_row(object: &Value, beside: Beside) -> Value {
     match beside {
         Beside::Nothing => Value::Null,
         Beside::Metadata => json!({

@@ -69,7 +69,7 @@ impl Watch {
                 .map(|(_, object)| object.clone())
                 .collect();
             for object in existing {
-                watch.tell("ADDED", &object);
+                watch.send("ADDED", &object);
             }
         } else if from + 1 < oldest {
             let status = json!({
@@ -87,7 +87,7 @@ impl Watch {
     }
 
     /// What became of an object.
-    fn tell(&mut self, event: &str, object: &Value) {
+    fn send(&mut self, event: &str, object: &Value) {
         match self.tables {
             Some(beside) => self.push(event, &table::of_one(&self.kind, object, beside)),
             None => self.push(event, object),
@@ -121,11 +121,11 @@ impl Watch {
         let was = change.before.as_ref().is_some_and(|object| self.selects(object));
         let is = change.after.as_ref().is_some_and(|object| self.selects(object));
         match (was, is) {
-            (false, true) => self.tell("ADDED", &change.after.clone().unwrap_or_default()),
-            (true, true) => self.tell("MODIFIED", &change.after.clone().unwrap_or_default()),
+            (false, true) => self.send("ADDED", &change.after.clone().unwrap_or_default()),
+            (true, true) => self.send("MODIFIED", &change.after.clone().unwrap_or_default()),
             (true, false) => {
                 let last = change.last.clone().or_else(|| change.after.clone()).unwrap_or_default();
-                self.tell("DELETED", &last);
+                self.send("DELETED", &last);
             }
             (false, false) => {}
         }

@@ -317,7 +317,7 @@ fn apply(state: &mut State, call: &Call, target: &Target, key: &Key) -> Result<A
     if applied["metadata"].get("name").is_none() {
         applied["metadata"]["name"] = json!(key.name);
     }
-    let named = format!("{}/{}; {version}, Kind={}", shown_namespace(&applied), key.name, kind.kind);
+    let named = format!("{}/{}; {version}, Kind={}", display_namespace(&applied), key.name, kind.kind);
     let faults = typed::faults(&applied, kind.schema.root());
     if !faults.is_empty() {
         return Err(Refusal::internal(format!(
@@ -370,7 +370,7 @@ fn apply(state: &mut State, call: &Call, target: &Target, key: &Key) -> Result<A
     Ok(ApiResponse::Json(code, stored))
 }
 
-fn shown_namespace(object: &Value) -> &str {
+fn display_namespace(object: &Value) -> &str {
     object["metadata"]["namespace"].as_str().unwrap_or_default()
 }
 

@@ -23,7 +23,7 @@ pub(super) struct Sink {
 }
 
 impl Sink {
-    async fn say(&self, line: &str) {
+    async fn print_line(&self, line: &str) {
         let _ = self.handle.data(self.channel, Bytes::from(format!("honey {line}\n"))).await;
     }
 
@@ -80,7 +80,7 @@ pub(super) async fn run(
         sink.noise("\u{1b}[31mWarning:\u{202e} not what it seems\n").await;
     }
     if last_line_is(input, script::GREET) {
-        sink.say("kept").await;
+        sink.print_line("kept").await;
         return 0;
     }
     let calls = match calls::parse(input) {
@@ -119,7 +119,7 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
         }
         let ended = match call.function {
             Function::End => {
-                sink.say("end").await;
+                sink.print_line("end").await;
                 return 0;
             }
             Function::Lock => {
@@ -165,7 +165,7 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
         };
         match ended {
             Ended::Step(changed) => {
-                sink.say(&format!("{number} {}", if changed { "changed" } else { "same" })).await;
+                sink.print_line(&format!("{number} {}", if changed { "changed" } else { "same" })).await;
                 number += 1;
             }
             Ended::Result(text) => {
@@ -173,12 +173,12 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
                     sink.noise(&format!("sh: the table of calls knows no result of {call:?}\n")).await;
                     return 70;
                 };
-                sink.say(&format!("{word} {text}")).await;
+                sink.print_line(&format!("{word} {text}")).await;
             }
             Ended::Silent => {}
             Ended::Failed(word, text, noise) => {
                 sink.noise(&noise).await;
-                sink.say(&format!("{number} failed {word} {text}")).await;
+                sink.print_line(&format!("{number} failed {word} {text}")).await;
                 return 70;
             }
         }

@@ -41,7 +41,7 @@ impl HostContext for CallState {
         message: String,
         percent: Option<u8>,
     ) -> wasmtime::Result<()> {
-        self.context.progress.tell(Event::OperationProgress {
+        self.context.progress.report(Event::OperationProgress {
             address: self.context.address.clone(),
             message: honey_model::text::visible(&message, 300),
             percent: percent.map(|percent| percent.min(100)),

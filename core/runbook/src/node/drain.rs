@@ -272,7 +272,7 @@ impl<'a> NodeRun<'a> {
                 names.join(", "),
                 self.about.instance
             );
-            self.session.progress.tell(Event::Notice { message });
+            self.session.progress.report(Event::Notice { message });
             self.procedure.step(NodeStep::StartSingletons, async { Ok(json!([])) }).await?;
             return Ok(Vec::new());
         }

@@ -58,7 +58,8 @@ pub(super) fn measure(honey: &Path, kubectl: &Path) -> Result<Vec<Line>, Failure
         };
         Ok(Line::beside("deploy", work, figure(&format!("{place}/honey"))?, Some(peer), times))
     };
-    let growth = figure("/large/apply/honey")? / figure("/half")?;
+    let growth = figure("/large/apply/honey")? / figure("/half/honey")?;
+    let bare_growth = figure("/large/bare")? / figure("/half/bare")?;
     let megabytes = figure("/large/mebibytes")? * MEBIBYTE;
     let bare = |size: &str, work: &str| -> Result<Line, Failure> {
         let times = figure(&format!("{size}/apply/kubectl"))? / figure(&format!("{size}/bare"))?;
@@ -72,6 +73,7 @@ pub(super) fn measure(honey: &Path, kubectl: &Path) -> Result<Vec<Line>, Failure
         beside("/distant/small", "70 new objects, 40 ms of delay", "apply", 3.0)?,
         beside("/distant/large", "2 000 new objects, 40 ms of delay", "apply", 5.0)?,
         Line::limit("deploy", "2 000 through 1 000 objects: linear is 2", "x", growth, 2.2),
+        Line::info("deploy", "the same for the bare requests", "x", bare_growth),
         Line::limit("deploy", "peak memory of 2 000 objects", "MB", megabytes, 150.0),
         beside("/small/plan", "plan --only stack, 70 objects, no changes", "diff", 3.0)?,
         beside("/large/plan", "plan --only stack, 2 000 objects, no changes", "diff", 3.0)?,

@@ -29,7 +29,7 @@ pub(super) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
     let mut command = shellcheck();
     command.args(["--exclude", BETWEEN_FILES]).args(&library);
     for line in answer(command, "")?.lines() {
-        problems.push(shown(Path::new(line)));
+        problems.push(display_path(Path::new(line)));
     }
     let mut programs = Vec::new();
     for path in PROGRAMS.iter().map(|program| root().join(program)) {
@@ -41,14 +41,14 @@ pub(super) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
     let mut command = Command::new(PROGRAM);
     command.args(["--norc", "--format=gcc"]).args(&programs);
     for line in answer(command, "")?.lines() {
-        problems.push(shown(Path::new(line)));
+        problems.push(display_path(Path::new(line)));
     }
     for path in library.iter().chain(&programs) {
         let text =
             std::fs::read_to_string(path).map_err(|error| Failure::File { path: path.clone(), error })?;
         let bare = |line: &&str| line.split_once(DISABLE).is_some_and(|(_, codes)| !codes.contains(" # "));
         for line in text.lines().filter(bare) {
-            problems.push(format!("{}: `{}` gives no reason", shown(path), line.trim()));
+            problems.push(format!("{}: `{}` gives no reason", display_path(path), line.trim()));
         }
     }
     for (name, library) in [("LOOK", prelude::READ_ONLY), ("WORK", prelude::WORK)] {
@@ -63,7 +63,7 @@ pub(super) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
 }
 
 /// A path, or a line that begins with one, as seen from the workspace's root.
-fn shown(path: &Path) -> String {
+fn display_path(path: &Path) -> String {
     path.strip_prefix(root()).unwrap_or(path).display().to_string()
 }
 

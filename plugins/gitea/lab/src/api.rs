@@ -104,7 +104,7 @@ fn paged(request: &Request, items: &[Value], operation: &str) -> Reply {
     reply
 }
 
-fn shown(token: &Token, secret: bool) -> Value {
+fn token_json(token: &Token, secret: bool) -> Value {
     let last = token.secret.get(token.secret.len().saturating_sub(8)..).unwrap_or_default();
     json!({
         "id": token.id,
@@ -126,7 +126,8 @@ fn tokens(vendor: &Gitea, request: &Request, (caller, name): (&Caller, &str), re
     }
     match (request.method.as_str(), rest) {
         ("GET", []) => {
-            let list: Vec<Value> = vendor.state().tokens.iter().map(|token| shown(token, false)).collect();
+            let list: Vec<Value> =
+                vendor.state().tokens.iter().map(|token| token_json(token, false)).collect();
             Ok(paged(request, &list, "token.list"))
         }
         ("POST", []) => {
@@ -177,7 +178,7 @@ fn tokens(vendor: &Gitea, request: &Request, (caller, name): (&Caller, &str), re
             };
             state.tokens.push(token.clone());
             vendor.world.note("gitea", "token", &token.id.to_string(), &label, Event::Created);
-            Ok(Reply::json(201, &shown(&token, true)).doing("token.create"))
+            Ok(Reply::json(201, &token_json(&token, true)).doing("token.create"))
         }
         ("DELETE", [which]) => {
             let mut state = vendor.state();

@@ -141,7 +141,7 @@ impl Injected {
 }
 
 /// An outcome in a few words.
-fn shown(outcome: &Result<Value, honey_model::Fault>) -> String {
+fn summary(outcome: &Result<Value, honey_model::Fault>) -> String {
     let text = match outcome {
         Ok(value) => value.to_string(),
         Err(fault) => fault.to_string(),
@@ -207,7 +207,7 @@ pub(super) async fn run(
     });
     let outcome = match judged {
         Ok(outcome) => outcome,
-        Err(message) => return Ok(Err(format!("{message} ({})", shown(&ran.outcome)))),
+        Err(message) => return Ok(Err(format!("{message} ({})", summary(&ran.outcome)))),
     };
     // Who was told that nothing is there goes on from that.
     let go_on = ran.outcome.is_err() || outcome == Outcome::Answer;

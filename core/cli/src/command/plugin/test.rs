@@ -81,7 +81,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             () = cancel.canceled() => Err(Failure::Reported(Exit::Stopped)),
         }
     })?;
-    context.output.show(|theme| conformance::report(&shown(&report), theme), &report)?;
+    context.output.show(|theme| conformance::report(&view_of(&report), theme), &report)?;
     Ok(if report.holds() { Exit::Done } else { Exit::Unverified })
 }
 
@@ -122,7 +122,7 @@ fn unusable(text: String, help: &str) -> Failure {
 }
 
 /// The report as people see it.
-fn shown(report: &Report) -> conformance::Report {
+fn view_of(report: &Report) -> conformance::Report {
     let shown_row = |row: &honey_conformance::Row| conformance::Row {
         check: row.check.to_owned(),
         verdict: match row.verdict {

@@ -83,7 +83,7 @@ pub(super) async fn execute(session: &Session, begun: Begun<'_>) -> Result<Appli
         let (done, left) = begun.progress()?;
         (by_action(&done), Some(left.len()))
     };
-    session.progress.tell(Event::PhaseStarted { phase: "apply".to_owned(), total });
+    session.progress.report(Event::PhaseStarted { phase: "apply".to_owned(), total });
     let Begun { lock, journal, replay, plan, state, known } = begun;
     let fresh = Arc::new(new_machine::without_address(&known));
     let command = command_of(&plan);
@@ -105,7 +105,7 @@ pub(super) async fn execute(session: &Session, begun: Begun<'_>) -> Result<Appli
         secrets: Some(session.ports.secrets.clone()),
     })
     .await?;
-    session.progress.tell(Event::PhaseFinished { phase: "apply".to_owned(), took: started.elapsed() });
+    session.progress.report(Event::PhaseFinished { phase: "apply".to_owned(), took: started.elapsed() });
     ended(instance, outcome, earlier, &command)
 }
 

@@ -40,7 +40,7 @@ impl RunRecord {
         // What was applied is applied, also where its revision cannot be kept.
         self.kept.keep(session).await.unwrap_or_else(|fault| {
             let message = format!("this is no revision that `honey rollback` could bring back: {fault}");
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
             None
         })
     }
@@ -69,7 +69,7 @@ impl RunRecord {
             && let Err(fault) = kept_secrets::forget_unneeded(session).await
         {
             let message = format!("secrets that nobody needs any more stay until the next apply: {fault}");
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
         }
     }
 }

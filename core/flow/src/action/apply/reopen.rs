@@ -57,7 +57,7 @@ pub(super) fn is_outdated(session: &Session, plan: &Plan) -> bool {
     if outdated {
         let message =
             "the configuration has changed since this run was planned; the run is finished as planned";
-        session.progress.tell(Event::Notice { message: message.to_owned() });
+        session.progress.report(Event::Notice { message: message.to_owned() });
     }
     outdated
 }

@@ -95,7 +95,7 @@ async fn act(session: &Session, read: &Session, plan: &CutoverPlan, effect: Effe
         Effect::AwaitReady(side) => ready(session, plan, instance(side)).await,
         Effect::MoveNames(side) => match &plan.dns {
             Some(dns) if side == Side::Target && is_silent => {
-                return Box::pin(names_away(session, plan, dns)).await;
+                return Box::pin(move_records(session, plan, dns)).await;
             }
             Some(dns) if side == Side::Target => names::swap(session, dns).await,
             Some(dns) => names_back(session, dns).await,
@@ -129,7 +129,7 @@ pub(super) async fn names_of_the_active(session: &Session, plan: &CutoverPlan) {
     };
     if let Err(fault) = swapped {
         let message = format!("{fault}; `honey apply` puts the names right");
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
 }
 
@@ -139,7 +139,7 @@ pub(super) async fn names_of_the_active(session: &Session, plan: &CutoverPlan) {
 ///
 /// # Errors
 /// HNY0309 or HNY0385 where the operator stops it.
-async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Result<bool, Fault> {
+async fn move_records(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Result<bool, Fault> {
     let (retry, began) = (Retry::default(), Instant::now());
     // First, and in a call of its own: the fence bears the marks of its instance, and a call changes what one owner has.
     let raised = || start_fence::raise(session, &plan.from);
@@ -157,7 +157,7 @@ async fn names_away(session: &Session, plan: &CutoverPlan, dns: &DnsMove) -> Res
         Err(fault) => {
             let message =
                 format!("the names have not moved: {fault}; `honey dns swap --to {}` does it later", plan.to);
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
             false
         }
     };
@@ -171,7 +171,7 @@ async fn names_back(session: &Session, dns: &DnsMove) -> Result<(), Fault> {
     match names::swap(session, &dns.reversed()).await {
         Err(fault) if fault.code == names::NAMES_MOVED => {
             let message = format!("{fault}; `honey apply` puts the names right afterwards");
-            session.progress.tell(Event::Notice { message });
+            session.progress.report(Event::Notice { message });
             Ok(())
         }
         other => other,
@@ -271,7 +271,7 @@ async fn source_ran_until(session: &Session, plan: &CutoverPlan, name: &ObjectNa
              --from=cronjob/{0}` starts one",
             name.name
         );
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
     }
     schedule::ran_until(live.as_ref())
 }

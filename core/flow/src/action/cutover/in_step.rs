@@ -168,7 +168,7 @@ async fn compare(session: &Session, instance: &str, way_out: &str) -> Result<Str
 /// What no revision brings: their values come from the configuration. `left` are Secrets of `instance`, `of` is what has
 /// other ones.
 pub fn other_secrets(left: &[Address], instance: &str, of: &str) -> String {
-    let names: Vec<&str> = left.iter().map(shown).collect();
+    let names: Vec<&str> = left.iter().map(display_address).collect();
     let all: Vec<&str> = left.iter().map(Address::as_str).collect();
     format!(
         "{} of `{instance}` have other values than {of}; `honey apply --provider {instance} --only {}` gives it those \
@@ -186,7 +186,7 @@ fn differences(operations: &[Operation], all: usize, instance: &str, of: &str) -
     if operations.is_empty() {
         return Ok(format!("{all} resources are as {of} has them"));
     }
-    let names: Vec<&str> = operations.iter().map(|operation| shown(&operation.address)).collect();
+    let names: Vec<&str> = operations.iter().map(|operation| display_address(&operation.address)).collect();
     Err(format!(
         "{} of `{instance}` differ from {of}; `honey sync --to {instance}` brings it in step",
         listed(&names, NAMED)
@@ -194,6 +194,6 @@ fn differences(operations: &[Operation], all: usize, instance: &str, of: &str) -
 }
 
 /// Without the instance, which is named once.
-fn shown(address: &Address) -> &str {
+fn display_address(address: &Address) -> &str {
     address.as_str().split_once('/').map_or(address.as_str(), |(_, rest)| rest)
 }

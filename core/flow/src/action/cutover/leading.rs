@@ -69,7 +69,7 @@ pub(super) async fn check_names(
             if let Some((_, moved @ 1..)) = &dns {
                 score.warnings.push(ahead(*moved, to));
             }
-            score.warnings.extend(dns.as_ref().and_then(|(dns, _)| led_away(dns, state, from, to)));
+            score.warnings.extend(dns.as_ref().and_then(|(dns, _)| pointing_elsewhere(dns, state, from, to)));
             dns.map(|(dns, _)| dns)
         }
         // They decide who is reached, never who runs: production is dead, and their vendor may be down with it.
@@ -127,7 +127,7 @@ fn ahead(moved: usize, to: &str) -> Diagnostic {
 }
 
 /// Names that lead neither to the source nor to the target, and that a failover moves all the same.
-fn led_away(dns: &DnsMove, state: &State, from: &str, to: &str) -> Option<Diagnostic> {
+fn pointing_elsewhere(dns: &DnsMove, state: &State, from: &str, to: &str) -> Option<Diagnostic> {
     let of_source = [addresses(state, from, "ipv4"), addresses(state, from, "ipv6")].concat();
     let is_away = |swap: &&RecordSwap| {
         swap.expect.iter().any(|value| !of_source.contains(value) && !swap.set.contains(value))

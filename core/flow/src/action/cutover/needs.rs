@@ -34,7 +34,7 @@ pub(super) async fn needs(session: &Session, plan: &CutoverPlan) -> Judged {
     };
     let missing = needed.iter().zip(found).filter(|(_, live)| live.is_none());
     let missing: Vec<String> = missing
-        .map(|((name, user), _)| format!("{}, which {user} needs", shown(&name.kind, &name.name)))
+        .map(|((name, user), _)| format!("{}, which {user} needs", display_name(&name.kind, &name.name)))
         .collect();
     if missing.is_empty() {
         return Judged::Holds(format!("{} objects", needed.len()));
@@ -83,6 +83,6 @@ fn of_pods(object: &Value) -> BTreeSet<String> {
     used_by_pods(object).into_iter().chain(claims).chain(account).collect()
 }
 
-fn shown(kind: &str, name: &str) -> String {
+fn display_name(kind: &str, name: &str) -> String {
     visible(&format!("{kind}/{name}"), 100)
 }

@@ -69,7 +69,7 @@ async fn leave_taken(session: &Session, planned: &mut DnsMove) -> Result<Vec<Dia
         let context = session.reading(&address(dns, swap)?);
         let target = Target { kind: RECORD_SET, id: None, desired: Some(&desired), recorded: None };
         match driver.read(&context, target).await {
-            Err(fault) if fault.says_absent() => {
+            Err(fault) if fault.means_absent() => {
                 let text = format!("{} {} stays as it is: {fault}", swap.record_type, swap.name);
                 let help = fault.with_next("`honey apply` makes the name then").help.unwrap_or_default();
                 left.push(
@@ -94,7 +94,7 @@ pub(super) async fn make_gone(session: &Session, planned: &DnsMove) -> Result<()
     let Some(driver) = session.driver(&dns.plugin) else { return Ok(()) };
     for swap in gone(session, planned).await? {
         let message = format!("{} {} is gone and made anew", swap.record_type, swap.name);
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
         let desired = checked(driver.as_ref(), dns, swap).await?.desired;
         let context = session.reading(&address(dns, swap)?);
         let request = ApplyRequest {

@@ -225,7 +225,7 @@ async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Opt
     if unfinished::instance(store, &run).await.as_deref() == Some(from) {
         unfinished::abandon(session, &run, &why).await?;
         let message = format!("the unfinished run {run} is set aside: {why}");
-        session.progress.tell(Event::Notice { message });
+        session.progress.report(Event::Notice { message });
         return Ok(None);
     }
     if unfinished::ending(store, &run).await.kind != RunKind::Cutover {

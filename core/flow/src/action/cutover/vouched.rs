@@ -26,7 +26,7 @@ pub(super) async fn settle(session: &Session, plan: &mut CutoverPlan) -> Result<
     }
     let Some(Vouched { who, .. }) = &plan.vouched else { return Ok(session.clone()) };
     let (from, who) = (&plan.from, visible(who, 100));
-    let notice = |message| session.progress.tell(Event::Notice { message });
+    let notice = |message| session.progress.report(Event::Notice { message });
     if refuse_running(session, from).await.is_err() || alive::is_back(session, from).await {
         notice(format!(
             "{who} said that `{from}` is off for good, and it is back: that does not count any more"

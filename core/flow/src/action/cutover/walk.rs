@@ -74,7 +74,7 @@ pub(super) async fn walk(
             return Err(suspended(plan, forward, because.as_ref(), fault));
         };
         route = back;
-        session.progress.tell(Event::Notice { message: format!("going back to `{}`", plan.from) });
+        session.progress.report(Event::Notice { message: format!("going back to `{}`", plan.from) });
         // Whatever the stop broke off is no reason.
         failed = Some(step).filter(|_| !canceled);
         because = Some(if canceled { stopped() } else { fault });

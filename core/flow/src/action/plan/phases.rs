@@ -22,7 +22,7 @@ use crate::{
         size, strays, strict_edge, taken, taken_out, unserved_certificate,
     },
     revision,
-    stack::{caa, cut_off, ipv4_only, old_traefik, own_registry, undefined, unmade, unseen_callers},
+    stack::{caa, cut_off, hidden_callers, ipv4_only, old_traefik, own_registry, undefined, unmade},
     while_off,
 };
 
@@ -121,7 +121,7 @@ impl<'a> Phases<'a> {
     ) -> Vec<Diagnostic> {
         let Self { session, instance, options, state, .. } = self;
         let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
-        let mut diagnostics = strays::seen(observed, desired);
+        let mut diagnostics = strays::check(observed, desired);
         diagnostics.extend(same_name::refuse_two(desired));
         diagnostics.extend(shut_out::check(session, instance, desired, observed).await);
         diagnostics.extend(silenced::refuse_start(state, instance, observed));
@@ -130,7 +130,7 @@ impl<'a> Phases<'a> {
         diagnostics.extend(old_traefik::check(session, instance, desired, state).await);
         diagnostics.extend(undefined::check(session, instance, desired, state).await);
         diagnostics.extend(cut_off::check(&session.config, instance, desired));
-        diagnostics.extend(unseen_callers::check(&session.config, instance, desired));
+        diagnostics.extend(hidden_callers::check(&session.config, instance, desired));
         diagnostics.extend(own_registry::check(&session.config, instance, desired));
         diagnostics.extend(ipv4_only::check(&session.config, instance, desired, observed));
         diagnostics.extend(another_vendor::refuse(instance, desired, observed, state));

@@ -179,7 +179,7 @@ fn stranded(name: &str, found: &InstanceStatus, alarms: &mut Vec<Alarm>) {
 }
 
 /// Whether an alarm says already that this workload does not run on an instance, or why.
-fn is_told(alarms: &[Alarm], workload: &str, within: &str, on: &str) -> bool {
+fn is_reported(alarms: &[Alarm], workload: &str, within: &str, on: &str) -> bool {
     alarms.iter().any(|alarm| {
         matches!(alarm, Alarm::SingletonDown { singleton, namespace, instance, .. }
             | Alarm::SingletonStranded { singleton, namespace, instance, .. }
@@ -242,7 +242,7 @@ fn singletons(status: &Status, active: &Active, alarms: &mut Vec<Alarm>) {
                 // Whatever stopped it starts it again, or says who does.
             } else if leader.as_ref() == Some(&instance)
                 && found.is_down()
-                && !is_told(alarms, &singleton, &namespace, &instance)
+                && !is_reported(alarms, &singleton, &namespace, &instance)
             {
                 let why = match &found.readiness {
                     Readiness::Progressing { message } | Readiness::Failed { message } => message.clone(),
@@ -270,7 +270,7 @@ fn workloads(name: &str, found: &InstanceStatus, alarms: &mut Vec<Alarm>) {
     }
     for workload in &found.workloads {
         let Readiness::Failed { message } = &workload.readiness else { continue };
-        if !is_told(alarms, &workload.name, &workload.namespace, name) {
+        if !is_reported(alarms, &workload.name, &workload.namespace, name) {
             alarms.push(Alarm::WorkloadFailed {
                 instance: name.to_owned(),
                 workload: workload.name.clone(),

@@ -6,11 +6,11 @@ use honey_plan::{Moved, Movement};
 /// The error for one thing that is not as it was when the plan was made.
 pub fn moved(thing: &Moved) -> Diagnostic {
     let text =
-        format!("infrastructure has changed since the plan: {}: {}", thing.address, words(&thing.what));
+        format!("infrastructure has changed since the plan: {}: {}", thing.address, describe(&thing.what));
     Diagnostic::error(codes::CHANGED_SINCE_PLAN, text).with_help("make a new plan")
 }
 
-fn words(movement: &Movement) -> String {
+fn describe(movement: &Movement) -> String {
     match movement {
         Movement::NotRead => "it was not read".to_owned(),
         Movement::Gone => "it is gone".to_owned(),
@@ -28,12 +28,12 @@ fn words(movement: &Movement) -> String {
 mod tests {
     use honey_plan::Movement;
 
-    use super::words;
+    use super::describe;
 
     #[test]
     fn fields_are_named_where_they_are_known() {
         let fields = vec!["size".to_owned(), "ttl".to_owned()];
-        assert_eq!(words(&Movement::Changed { fields }), "size, ttl changed");
-        assert_eq!(words(&Movement::Changed { fields: Vec::new() }), "its attributes or outputs changed");
+        assert_eq!(describe(&Movement::Changed { fields }), "size, ttl changed");
+        assert_eq!(describe(&Movement::Changed { fields: Vec::new() }), "its attributes or outputs changed");
     }
 }

@@ -148,16 +148,18 @@ impl Bench<'_> {
         medians(&(0..rounds).map(round).collect::<Vec<_>>())
     }
 
-    /// Median seconds of honey's apply of half of the larger stack: beside the whole one it shows how time grows.
-    fn half(&self) -> f64 {
+    /// Median seconds of half of the larger stack, by honey and by bare requests: beside the whole one they show how time grows.
+    fn half(&self) -> Value {
         write(self.operator, LARGE / 2);
-        let once = |_| {
+        let (mut honey, mut bare) = (Vec::new(), Vec::new());
+        for _ in 0..FEW {
             self.empty();
-            let (seconds, _) = self.by_honey(&["apply", "--only", "stack", "--yes"]);
-            eprintln!("{} objects: {seconds}", LARGE / 2);
-            seconds
-        };
-        median((0..FEW).map(once).collect())
+            bare.push(bare::apply(&self.operator.kubeconfig("home"), &manifests(LARGE / 2)));
+            self.empty();
+            honey.push(self.by_honey(&["apply", "--only", "stack", "--yes"]).0);
+            eprintln!("{} objects: {:?}, bare {:?}", LARGE / 2, honey.last(), bare.last());
+        }
+        json!({ "honey": median(honey), "bare": median(bare) })
     }
 
     /// Another image for a workload, until all its replicas serve it. Each has a workload of its own, so that nobody takes
