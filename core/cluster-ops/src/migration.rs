@@ -48,7 +48,7 @@ pub async fn ended(
         match without_image(&pods) {
             None => had_image = Instant::now(),
             Some(_) if had_image.elapsed() > PATIENCE => {
-                let why = without_image(&cluster.masked(context, pods).await?).unwrap_or_default();
+                let why = without_image(&cluster.masked(context, pods).await).unwrap_or_default();
                 return Err(cannot_start(other, &why));
             }
             Some(_) => {}

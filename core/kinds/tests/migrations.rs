@@ -62,6 +62,30 @@ async fn one_starts_when_what_an_earlier_run_left_has_ended() {
     assert_eq!(found.outputs, json!({ "reported": "20240601" }));
 }
 
+#[tokio::test(start_paused = true)]
+async fn reports_have_no_secret_and_are_still_told_apart() {
+    let shop = Shop::new(1);
+    let north = shop.cluster("north");
+    north.put(&json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "app", "namespace": "shop" },
+        "stringData": { "ONE": "canary-one", "TWO": "canary-two" },
+    }));
+    let recorded = async |message: &str| {
+        let state = json!({ "terminated": { "exitCode": 0, "message": message } });
+        north.put(&json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": { "name": "next-1", "namespace": "shop", "ownerReferences": [{ "kind": "Job", "name": "next" }] },
+            "status": { "phase": "Succeeded", "containerStatuses": [{ "state": state }] },
+        }));
+        next(&shop).await.unwrap().unwrap().outputs["reported"].as_str().unwrap().to_owned()
+    };
+    assert_eq!(recorded("0042_users").await, "0042_users");
+    let one = recorded("at canary-one").await;
+    assert!(one.starts_with("at **** (hmac:") && !one.contains("canary"), "{one}");
+    assert_eq!(recorded("at canary-one").await, one);
+    assert_ne!(recorded("at canary-two").await, one);
+}
+
 /// Its name has changed with the image that was corrected.
 #[tokio::test(start_paused = true)]
 async fn one_whose_image_cannot_be_pulled_is_named_to_its_successor() {

@@ -134,7 +134,7 @@ impl Cluster for KubeCluster {
         workload::pods_of(&self.access, &self.discovery, context, name).await
     }
 
-    async fn masked(&self, context: &CallContext, objects: Vec<Value>) -> Result<Vec<Value>, Fault> {
+    async fn masked(&self, context: &CallContext, objects: Vec<Value>) -> Vec<Value> {
         masking::masked(&self.access, context, objects).await
     }
 

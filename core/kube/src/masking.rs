@@ -24,28 +24,28 @@ const REMEMBERED: usize = 256;
 pub(crate) struct Masking(Mutex<BTreeMap<String, String>>);
 
 impl Masking {
-    /// What `say` makes of an object whose messages are masked. Asks nobody where it takes nothing from them.
+    /// What `describe` makes of an object whose messages are masked. Asks nobody where it takes nothing from them.
     pub(crate) async fn quote(
         &self,
         access: &Access,
         context: &CallContext,
         object: &Value,
-        say: impl Fn(&Value) -> String + Send + Sync,
+        describe: impl Fn(&Value) -> String + Send + Sync,
     ) -> String {
-        let said = say(object);
-        let Some(namespace) = namespace_of(object) else { return said };
-        if said == say(&with_messages(object, &|_| String::new())) {
-            return said;
+        let plain = describe(object);
+        let Some(namespace) = namespace_of(object) else { return plain };
+        if plain == describe(&with_messages(object, &|_| String::new())) {
+            return plain;
         }
-        let key = Digest::of_bytes(format!("{namespace} {said}").as_bytes()).to_string();
+        let key = Digest::of_bytes(format!("{namespace} {plain}").as_bytes()).to_string();
         let known = self.remembered().get(&key).cloned();
         if let Some(known) = known {
             return known;
         }
         let Ok(secrets) = secrets_of(access, context, namespace).await else {
-            return say(&with_messages(object, &|_| WITHHELD.to_owned()));
+            return describe(&with_messages(object, &|_| WITHHELD.to_owned()));
         };
-        let quoted = say(&with_messages(object, &|text| secrets.text(text)));
+        let quoted = describe(&with_messages(object, &|text| secrets.text(text)));
         let mut remembered = self.remembered();
         if remembered.len() >= REMEMBERED {
             remembered.clear();
@@ -59,22 +59,19 @@ impl Masking {
     }
 }
 
-/// Objects with their messages masked.
-pub(crate) async fn masked(
-    access: &Access,
-    context: &CallContext,
-    mut objects: Vec<Value>,
-) -> Result<Vec<Value>, Fault> {
+/// Objects with their messages masked; withheld in a namespace whose Secrets cannot be read.
+pub(crate) async fn masked(access: &Access, context: &CallContext, mut objects: Vec<Value>) -> Vec<Value> {
     let namespaces: BTreeSet<String> = objects.iter().filter_map(namespace_of).map(str::to_owned).collect();
     for namespace in namespaces {
-        let secrets = secrets_of(access, context, &namespace).await?;
+        let secrets = secrets_of(access, context, &namespace).await;
+        let mask = |text: &str| secrets.as_ref().map_or_else(|_| WITHHELD.to_owned(), |all| all.text(text));
         for object in &mut objects {
             if namespace_of(object) == Some(namespace.as_str()) {
-                *object = with_messages(object, &|text| secrets.text(text));
+                *object = with_messages(object, &mask);
             }
         }
     }
-    Ok(objects)
+    objects
 }
 
 /// What masks the Secrets of a namespace, as they are now.

@@ -293,14 +293,9 @@ pub trait Cluster: Send + Sync {
     async fn pods_of(&self, context: &CallContext, name: &ObjectName) -> Result<Vec<Value>, Fault>;
     /// Objects as they were read, for whoever quotes them: the message of an event and those of a status are without the values
     /// of the Secrets of their namespace. Reads these, so it is not for every turn of a wait. What [`Cluster::readiness`] and
-    /// [`Cluster::wait_ready`] say is masked already.
-    ///
-    /// # Errors
-    /// Where the API does not list the Secrets: nothing may be quoted then.
-    async fn masked(&self, context: &CallContext, objects: Vec<Value>) -> Result<Vec<Value>, Fault> {
-        let _ = context;
-        Ok(objects)
-    }
+    /// [`Cluster::wait_ready`] say is masked already. Where the API does not list the Secrets, each message says that it is not
+    /// shown.
+    async fn masked(&self, context: &CallContext, objects: Vec<Value>) -> Vec<Value>;
     /// Every node, Ready or not.
     ///
     /// # Errors

@@ -131,9 +131,9 @@ pub fn is_changed_migration(state: &State, address: &Address, wanted: &Value) ->
         && done.is_some_and(|done| !same_work((instance, done), (instance, wanted)))
 }
 
-/// Whether `wanted` is a Job that may change a schema, and nothing was ever applied at this address.
+/// Whether `wanted` is marked as a migration, and nothing was ever applied at this address.
 pub fn is_new_migration(state: &State, address: &Address, wanted: &Value) -> bool {
-    is_job(wanted) && may_be_migration(wanted) && !state.resources.contains_key(address)
+    is_job(wanted) && is_marked(wanted) && !state.resources.contains_key(address)
 }
 
 /// What an operator reads of a Job that runs here because nobody is recorded to have completed it.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Record, State, kube_object, revision::is_job, text::visible};
+use honey_model::{Address, Record, Secret, State, kube_object, revision::is_job, text::visible};
 use serde_json::{Value, json};
 
 use crate::{
@@ -16,6 +16,8 @@ use crate::{
 const REPORTED: &str = "reported";
 /// Characters of it that are kept.
 const LONGEST: usize = 100;
+/// Characters of a digest that stands for it.
+const DIGEST: usize = 21;
 /// How a kubelet says that it cannot pull an image.
 const NOT_PULLED: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"];
 
@@ -67,6 +69,18 @@ pub fn outputs(pods: &[Value]) -> Value {
 /// Whether these [`outputs`] have more than the number of a version, and so may have a secret.
 pub fn has_text(outputs: &Value) -> bool {
     outputs[REPORTED].as_str().is_some_and(|text| !text.chars().all(|c| c.is_ascii_digit() || c == '.'))
+}
+
+/// The same as they may be recorded. Where masking has changed the report, it ends with a part of the keyed digest of what it was:
+/// versions that differ are still told apart.
+pub fn recordable(outputs: &Value, masked: &Value, key: &Secret) -> Value {
+    if outputs == masked {
+        return masked.clone();
+    }
+    let digest = Secret::new(outputs[REPORTED].as_str().unwrap_or_default()).fingerprint(key);
+    let (text, digest) =
+        (masked[REPORTED].as_str().unwrap_or_default(), digest.get(..DIGEST).unwrap_or(&digest));
+    json!({ (REPORTED): format!("{text} ({digest})") })
 }
 
 /// What a Job reported when it was done, where that may be the version of a schema.

@@ -272,6 +272,21 @@ impl Cluster for FakeCluster {
         self.call("pods-of", display_name(name), pods).await
     }
 
+    /// Masks only what Secrets have as `stringData`, as it stands there.
+    async fn masked(&self, _context: &CallContext, objects: Vec<Value>) -> Vec<Value> {
+        let mask = |one: &mut One| {
+            let values = one
+                .objects
+                .of_kind("Secret")
+                .filter_map(|(_, object)| object["stringData"].as_object())
+                .flatten();
+            let values = values.filter_map(|(_, value)| value.as_str());
+            Ok(values.fold(json!(objects).to_string(), |text, value| text.replace(value, "****")))
+        };
+        let text = self.call("masked", String::new(), mask).await.unwrap_or_default();
+        serde_json::from_str(&text).unwrap_or_default()
+    }
+
     async fn nodes(&self, _context: &CallContext) -> Result<Vec<NodeStatus>, Fault> {
         let status = |(name, node): (&ObjectName, &Value)| NodeStatus {
             name: name.name.clone(),

@@ -49,7 +49,7 @@ pub async fn events(
         }
     };
     let meant: Vec<Value> = all.iter().filter(is_meant).cloned().collect();
-    let meant = cluster.masked(&context, meant).await?;
+    let meant = cluster.masked(&context, meant).await;
     let mut events: Vec<ClusterEvent> = meant.iter().map(cluster_event).collect();
     if let Some(since) = since {
         let now = clock::now();

@@ -144,7 +144,7 @@ async fn has_images(
         let why = match found.as_ref().map(outcome) {
             Some(Some(Ok(()))) => return Ok(()),
             Some(Some(Err(_))) => {
-                let pods = cluster.masked(context, found.as_slice().to_vec()).await?;
+                let pods = cluster.masked(context, found.as_slice().to_vec()).await;
                 pods.first().and_then(outcome).and_then(Result::err).unwrap_or_default()
             }
             Some(None) if started.elapsed() < LIMIT => {

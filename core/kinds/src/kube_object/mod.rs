@@ -39,7 +39,7 @@ use honey_reach::connect::Connections;
 use honey_rules::{
     active_only,
     guard::{is_open, is_policy, turned},
-    migration::{has_text, outputs},
+    migration::{has_text, outputs, recordable},
     patience,
     singleton::{self, runs},
 };
@@ -331,7 +331,7 @@ impl Kind for KubeObject {
             cluster.wait_ready(context, &name, READY_LIMIT.max(given + VERDICT)).await?;
         }
         let outputs = match is_job && desired.wait {
-            true => reported(context, cluster.as_ref(), &name).await,
+            true => self.reported(context, cluster.as_ref(), &name).await?,
             false => json!({}),
         };
         let id = identity(context, cluster.as_ref(), &desired.object).await?;
@@ -343,13 +343,6 @@ impl Kind for KubeObject {
         };
         Ok(Some(Found::new(id, attributes, outputs, ownership)))
     }
-}
-
-/// The outputs of a Job that is done. They stand in the state. It is done, also where nobody can tell what it reported.
-async fn reported(context: &CallContext, cluster: &dyn Cluster, name: &ObjectName) -> Value {
-    let pods = cluster.pods_of(context, name).await.unwrap_or_default();
-    let found = outputs(&pods);
-    if has_text(&found) { outputs(&cluster.masked(context, pods).await.unwrap_or_default()) } else { found }
 }
 
 impl KubeObject {
@@ -390,6 +383,22 @@ impl KubeObject {
             replicas::leave(&mut object, live);
         }
         Ok(Effective { object, digests, started, autoscaled })
+    }
+
+    /// The outputs of a Job that is done. They stand in the state. It is done, also where nobody can tell what it reported.
+    async fn reported(
+        &self,
+        context: &CallContext,
+        cluster: &dyn Cluster,
+        name: &ObjectName,
+    ) -> Result<Value, Fault> {
+        let pods = cluster.pods_of(context, name).await.unwrap_or_default();
+        let found = outputs(&pods);
+        if !has_text(&found) {
+            return Ok(found);
+        }
+        let masked = outputs(&cluster.masked(context, pods).await);
+        Ok(recordable(&found, &masked, &self.connections.secrets.fingerprint_key().await?))
     }
 
     async fn remove(&self, context: &CallContext, request: &ApplyRequest<'_>) -> Result<Applied, Fault> {

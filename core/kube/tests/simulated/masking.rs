@@ -81,7 +81,10 @@ async fn events_and_what_a_pod_reports_are_masked_for_who_quotes_them() {
             json!({"metadata": metadata, "status": {"containerStatuses": [container]}}),
         ]
     };
-    assert_eq!(lab.cluster.masked(&lab.context, objects(URL)).await.unwrap(), objects("****"));
+    assert_eq!(lab.cluster.masked(&lab.context, objects(URL)).await, objects("****"));
+    lab.lab.script_api(refusal("GET", "forbidden".into()));
+    let withheld = objects("(not shown: the Secrets that it may quote cannot be read)");
+    assert_eq!(lab.cluster.masked(&lab.context, objects(URL)).await, withheld);
 }
 
 #[tokio::test]
