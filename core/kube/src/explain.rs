@@ -228,7 +228,7 @@ async fn log_tail(cluster: &KubeCluster, context: &CallContext, pod: &Value) -> 
     (!lines.is_empty()).then(|| lines[skip..].join("\n"))
 }
 
-/// A log without the line in which the API has cut it: half a secret is not recognized. Of an only line the end is not shown.
+/// A log without the line in which the API has cut it: half a secret is not recognised. Of an only line the end is not shown.
 fn whole_lines(log: &str) -> &str {
     match log.rsplit_once('\n') {
         Some((whole, _)) if log.len() >= LOG_BYTES => whole,

@@ -1,7 +1,7 @@
 //! What is quoted of a cluster, without secrets: a pod may print whatever it was given.
 //!
 //! A pod gets its secrets from the Secrets of its namespace, whoever made them, so these say what is masked. They are read only
-//! when there is something to quote. Masking comes first: a secret that was cut or escaped is not recognized.
+//! when there is something to quote. Masking comes first: a secret that was cut or escaped is not recognised.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -33,7 +33,7 @@ const LARGE: usize = 2000;
 const MANY: usize = 5;
 /// The same where one takes minutes.
 const FEW: usize = 3;
-/// There and back, as between an operator and a data center in the same part of the world.
+/// There and back, as between an operator and a data centre in the same part of the world.
 const DELAY: Duration = Duration::from_millis(40);
 
 fn main() -> Result<(), String> {
