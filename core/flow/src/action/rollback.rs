@@ -20,7 +20,7 @@ const NAMED: usize = 3;
 ///
 /// # Errors
 /// HNY0920 where there is no such revision; HNY0921 where the revision before differs only in secrets whose values are
-/// not kept; else those of an ordinary plan.
+/// not kept; HNY0662 where its pods need a Secret that is gone and does not come back; else those of an ordinary plan.
 pub async fn plan(
     session: &Session,
     instance: &str,
@@ -33,7 +33,7 @@ pub async fn plan(
         let name = RevisionName { instance: instance.to_owned(), number };
         let (planned, _) = restore(session, instance, &name, options.clone()).await?;
         if !planned.plan.is_empty() {
-            return Ok(planned);
+            return Box::pin(startable(session, instance, number, planned)).await;
         }
     }
     let number = match to {
@@ -45,7 +45,21 @@ pub async fn plan(
     if to.is_none() && planned.plan.is_empty() && !left.is_empty() {
         return Err(nothing_comes_back(session, instance, number, &left).await?);
     }
-    Ok(planned)
+    Box::pin(startable(session, instance, number, planned)).await
+}
+
+/// The plan, unless it starts pods that would wait for a Secret in vain.
+async fn startable(
+    session: &Session,
+    instance: &str,
+    number: u64,
+    planned: Planned,
+) -> Result<Planned, FlowError> {
+    let gone = revision::secrets_gone(session, instance, number, &planned.plan, &planned.state).await;
+    match gone {
+        Some(finding) => Err(FlowError::refused(finding)),
+        None => Ok(planned),
+    }
 }
 
 /// Plans that an instance runs a revision, its own or the one that the active instance runs. Beside it Secrets that stay

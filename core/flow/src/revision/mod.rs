@@ -5,6 +5,7 @@
 //! | `past` | how far back a plain rollback goes |
 //! | `wanted` | a revision as desired state, by the rules of today's roles |
 //! | `secrets` | which Secrets come back |
+//! | `gone` | which Secrets have to be made again first |
 //! | `concerns` | what a rollback does not bring back |
 //! | `difference` | what differs between two of them |
 //! | `left` | what a rollback leaves alone, since it holds data |
@@ -12,6 +13,7 @@
 
 mod concerns;
 mod difference;
+mod gone;
 mod left;
 mod past;
 mod secrets;
@@ -29,6 +31,7 @@ use crate::{FlowError, Session, phase::abandoned, stack::has_label};
 
 pub(crate) use concerns::concerns;
 pub use difference::difference;
+pub(crate) use gone::secrets_gone;
 pub(crate) use left::without_data;
 pub(crate) use secrets::left_as_they_are;
 pub(crate) use undone::undone;

@@ -10,9 +10,11 @@ use honey_flow::{
         apply,
         cutover::{self, OutOfStep},
         health::health,
+        plan::plan,
         plan_options::PlanOptions,
         rollback,
     },
+    phase::only::selection,
     revision,
 };
 use honey_lowering::{kubeconfig_address, kubeconfig_secret};
@@ -345,10 +347,40 @@ async fn a_rollback_does_not_end_well_without_a_secret_of_the_configuration() {
     let stack = SecretStack::new(generated()).await;
     applied_twice(&stack).await;
     let shop = &stack.shop;
+    let session = process(&shop.world, &shop.config);
+    let lock = apply::lock(&session, "rollback").await.unwrap();
+    let planned = Box::pin(rollback::plan(&session, "north", None, PlanOptions::default())).await.unwrap();
+    // After the plan, which would have missed it.
     shop.cluster("north").delete(&context(&["north", "stack"]), &named("Secret", "app")).await.unwrap();
-    let ended = roll_back(shop, None).await;
+    let ended = Box::pin(apply::run(&session, lock.as_ref(), planned.plan, &planned.observed)).await;
+    lock.release().await.unwrap();
     let Err(FlowError::Unhealthy(failed)) = &ended else { panic!("{ended:?}") };
     assert!(failed.len() == 1 && failed[0].text == "applied and gone: Secret/app", "{failed:?}");
+    assert_eq!(image(shop), "registry.example/shop:1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_whose_pods_need_a_secret_that_is_gone_is_refused_with_a_step_that_helps() {
+    const SECRET: &str = "north/kube/shop/Secret/app";
+    let stack = SecretStack::new(generated()).await;
+    applied_twice(&stack).await;
+    let shop = &stack.shop;
+    shop.cluster("north").delete(&context(&["north", "stack"]), &named("Secret", "app")).await.unwrap();
+    let refused = roll_back(shop, None).await.unwrap_err();
+    let FlowError::Diagnostics(findings) = &refused else { panic!("{refused:?}") };
+    assert_eq!(findings[0].code, "HNY0662");
+    let help = findings[0].help.as_deref().unwrap_or_default();
+    assert!(help.contains(&format!("`honey apply --provider north --only {SECRET}`")), "{help}");
+    assert_eq!(image(shop), "registry.example/shop:2");
+
+    let session = process(&shop.world, &shop.config);
+    let lock = apply::lock(&session, "apply").await.unwrap();
+    let only = Some(selection(&[SECRET.to_owned()], "north"));
+    let options = PlanOptions { only, ..PlanOptions::default() };
+    let planned = Box::pin(plan(&session, "north", &options)).await.unwrap();
+    Box::pin(apply::run(&session, lock.as_ref(), planned.plan, &planned.observed)).await.unwrap();
+    lock.release().await.unwrap();
+    roll_back(shop, None).await.unwrap();
     assert_eq!(image(shop), "registry.example/shop:1");
 }
 

@@ -1,0 +1,70 @@
+//! Secrets that were deleted from the cluster and that a rollback does not make again: honey has today's configuration of them
+//! alone, and a rollback applies nothing of that. Pods that need one would never start.
+
+use std::collections::BTreeMap;
+
+use honey_lowering::{kubeconfig_address, used_by_pods};
+use honey_model::{Address, Diagnostic, State, codes, kube_object, text::listed};
+use honey_plan::Plan;
+use honey_ports::cluster::ObjectName;
+
+use crate::Session;
+
+/// Secrets that one message names.
+const NAMED: usize = 3;
+
+/// The error where the `plan` of a revision starts pods with a Secret that is gone. One that cannot be read forbids no rollback.
+pub(crate) async fn secrets_gone(
+    session: &Session,
+    instance: &str,
+    number: u64,
+    plan: &Plan,
+    state: &State,
+) -> Option<Diagnostic> {
+    let needed = needed(instance, plan, state);
+    if needed.is_empty() {
+        return None;
+    }
+    let cluster = session.cluster(instance).await.ok()?;
+    let context = session.reading(&kubeconfig_address(instance));
+    let mut gone = Vec::new();
+    for (address, name) in needed {
+        if matches!(cluster.get(&context, &name).await, Ok(None)) {
+            gone.push(address.to_string());
+        }
+    }
+    if gone.is_empty() {
+        return None;
+    }
+    let text = format!(
+        "pods of revision {number} need secrets that are gone from the cluster: {}",
+        listed(&gone, NAMED)
+    );
+    let help = format!(
+        "`honey apply --provider {instance} --only {}` makes them again; then `honey rollback --provider {instance} --to {number}`",
+        gone.join(" --only ")
+    );
+    Some(Diagnostic::error(codes::SECRET_NOT_AS_THEN, text).with_help(help))
+}
+
+/// The recorded Secrets that the plan leaves alone, and without which the pods of what it applies do not start.
+fn needed(instance: &str, plan: &Plan, state: &State) -> BTreeMap<Address, ObjectName> {
+    let applied = plan.operations.iter().filter_map(|one| kube_object::object_in(one.desired.as_ref()?));
+    let mut needed = BTreeMap::new();
+    for object in applied.filter(|object| object["spec"]["replicas"] != 0) {
+        let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
+        for source in used_by_pods(object) {
+            let Some(name) = source.strip_prefix("Secret/") else { continue };
+            let Ok(address) = Address::new(&format!("{instance}/kube/{namespace}/{source}")) else {
+                continue;
+            };
+            let is_planned = plan.operations.iter().any(|one| one.address == address);
+            if state.resources.contains_key(&address) && !is_planned {
+                let (api_version, kind) = ("v1".to_owned(), "Secret".to_owned());
+                let (namespace, name) = (Some(namespace.to_owned()), name.to_owned());
+                needed.insert(address, ObjectName { api_version, kind, namespace, name });
+            }
+        }
+    }
+    needed
+}
