@@ -24,11 +24,11 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// Renders what differs between two revisions, or between one and what runs now.
+    /// Renders what differs between two revisions, or between one and what was applied last.
     pub fn human(&self, detail: Detail, theme: &Theme) -> String {
         let to = match self.to {
             Some(number) => format!("revision {number}"),
-            None => "what runs now".to_owned(),
+            None => "what was applied last".to_owned(),
         };
         let heading = format!("{}: from revision {} to {to}", visible(&self.instance, 60), self.from);
         let mut text = format!("{}\n\n", theme.paint(Role::Strong, &heading));
@@ -79,5 +79,7 @@ mod tests {
         assert!(text.contains("one") && text.contains("two") && text.contains("TOKEN"), "{text}");
         let json = serde_json::to_string(&difference).unwrap();
         assert!(!text.contains("canary") && !json.contains("canary"), "{text}\n{json}");
+        let text = Difference { to: None, ..difference }.human(Detail::default(), &Theme::plain());
+        assert!(text.starts_with("a: from revision 1 to what was applied last"), "{text}");
     }
 }
