@@ -4,8 +4,8 @@
 use honey_cluster_ops::recorded::name_of;
 use honey_lowering::spec::{KUBE_SECRET, KubeSecret};
 use honey_model::{
-    Address, Check, Diagnostic, Fault, Outcome, Record, State, codes, kube_object, revision::RevisionName,
-    text::listed,
+    Address, Check, Diagnostic, Fault, Observation, Outcome, Record, State, codes, kube_object,
+    revision::RevisionName, text::listed,
 };
 use honey_ports::cluster::ObjectName;
 
@@ -30,7 +30,8 @@ const ROUTES: (&str, &[&str]) = ("ingresses and services", &["Ingress", "Service
 const NAMED: usize = 4;
 /// Objects of one line that a cluster is asked for at once.
 const AT_ONCE: usize = 16;
-const HELP: &str = "`honey plan` shows the difference, `honey apply` takes it away";
+const HELP: &str = "`honey plan` shows the difference, `honey apply` makes the cluster as declared";
+const HELP_GONE: &str = "`honey apply` makes again what is gone; `honey plan` shows all that it would do";
 
 /// By a plan in `honey verify`, and by the one that an apply has just made. A status and a move make none: it asks every vendor and
 /// machine, takes the operator's secrets, and finds what is not applied yet. They ask whether all is there that was applied.
@@ -43,7 +44,7 @@ pub(super) async fn checks(
     let mut checks = match occasion {
         Occasion::Verify => planned(session, state, instance).await,
         Occasion::Applied { unchanged, .. } => {
-            with_left_out(session, state, instance, compared(session, &[], unchanged)).await
+            with_left_out(session, state, instance, compared(session, &[], &[], unchanged)).await
         }
         Occasion::Status | Occasion::Moved => {
             let mut checks =
@@ -58,7 +59,7 @@ pub(super) async fn checks(
     if session.config.stack.is_some() {
         let (subject, kinds) = ROUTES;
         checks.push(match occasion {
-            Occasion::Applied { unchanged, .. } => judge(subject, kinds, &[], unchanged),
+            Occasion::Applied { unchanged, .. } => judge(subject, kinds, &[], &[], unchanged),
             _ => Box::pin(there(session, state, instance, subject, kinds)).await,
         });
     }
@@ -77,8 +78,8 @@ async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check>
         None => None,
     };
     let options = PlanOptions { revision, ..PlanOptions::default() };
-    let plan = match Box::pin(plan(session, instance, &options)).await {
-        Ok(planned) => planned.plan,
+    let (plan, observed) = match Box::pin(plan(session, instance, &options)).await {
+        Ok(planned) => (planned.plan, planned.observed),
         Err(error) => {
             let text = format!("nobody can tell whether all is there that is declared: {error}");
             let finding = Diagnostic::error(codes::NOT_CONVERGED, text);
@@ -86,7 +87,13 @@ async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check>
         }
     };
     let differing: Vec<&Address> = plan.operations.iter().map(|operation| &operation.address).collect();
-    with_left_out(session, state, instance, compared(session, &differing, &plan.unchanged)).await
+    let deleted: Vec<&Address> = differing
+        .iter()
+        .copied()
+        .filter(|address| state.resources.contains_key(*address))
+        .filter(|address| matches!(observed.resources.get(*address), Some(Observation::Absent)))
+        .collect();
+    with_left_out(session, state, instance, compared(session, &differing, &deleted, &plan.unchanged)).await
 }
 
 /// The plan of a revision leaves out what no rollback changes, such as the Secrets of the configuration: where an instance is
@@ -111,6 +118,7 @@ async fn with_left_out(
 /// One line of what a plan of a part says, and of whether all is there.
 fn together(by_plan: Check, found: Check) -> Check {
     match (by_plan.outcome, found.outcome) {
+        (Outcome::Failed, Outcome::Failed) if by_plan.text.contains(&found.text) => by_plan,
         (Outcome::Failed, Outcome::Failed) => {
             Check { text: format!("{}; {}", by_plan.text, found.text), ..by_plan }
         }
@@ -119,7 +127,12 @@ fn together(by_plan: Check, found: Check) -> Check {
     }
 }
 
-fn compared(session: &Session, differing: &[&Address], unchanged: &[Address]) -> Vec<Check> {
+fn compared(
+    session: &Session,
+    differing: &[&Address],
+    deleted: &[&Address],
+    unchanged: &[Address],
+) -> Vec<Check> {
     let whole = match differing.len() {
         0 => Check::ok(CONFIGURATION, format!("{} resources are as configured", unchanged.len())),
         count => {
@@ -130,7 +143,7 @@ fn compared(session: &Session, differing: &[&Address], unchanged: &[Address]) ->
     };
     let mut checks = vec![whole];
     if session.config.stack.is_some() {
-        checks.extend(EXPECTED.map(|(subject, kinds)| judge(subject, kinds, differing, unchanged)));
+        checks.extend(EXPECTED.map(|(subject, kinds)| judge(subject, kinds, differing, deleted, unchanged)));
     }
     checks
 }
@@ -146,7 +159,7 @@ async fn there(session: &Session, state: &State, instance: &str, subject: &str, 
         Ok(gone) if gone.is_empty() => Check::ok(subject, format!("{} are there", names.len())),
         Ok(gone) => {
             let text = format!("applied and gone: {}", listed(&gone, NAMED));
-            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP))
+            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP_GONE))
         }
         Err(fault) => Check::judged(subject, codes::CHECK_NOT_MADE, Err(fault.to_string())),
     }
@@ -175,17 +188,29 @@ async fn gone(session: &Session, instance: &str, names: &[ObjectName]) -> Result
     Ok(gone)
 }
 
-fn judge(subject: &str, kinds: &[&str], differing: &[&Address], unchanged: &[Address]) -> Check {
+/// `deleted` are those of the `differing` that were applied and are not there any more.
+fn judge(
+    subject: &str,
+    kinds: &[&str],
+    differing: &[&Address],
+    deleted: &[&Address],
+    unchanged: &[Address],
+) -> Check {
     let is_meant = |address: &Address| address.object_kind().is_some_and(|kind| kinds.contains(&kind));
-    let wrong: Vec<String> = differing
-        .iter()
-        .filter(|address| is_meant(address))
-        .filter_map(|address| Some(format!("{}/{}", address.object_kind()?, address.name())))
-        .collect();
+    let said = |words: &str, is_deleted: bool| {
+        let names: Vec<String> = differing
+            .iter()
+            .filter(|address| is_meant(address) && deleted.contains(address) == is_deleted)
+            .filter_map(|address| Some(format!("{}/{}", address.object_kind()?, address.name())))
+            .collect();
+        (!names.is_empty()).then(|| format!("{words}: {}", listed(&names, NAMED)))
+    };
+    let other = said("not as declared", false);
+    let help = if other.is_some() { HELP } else { HELP_GONE };
+    let wrong: Vec<String> = other.into_iter().chain(said("applied and gone", true)).collect();
     match unchanged.iter().filter(|address| is_meant(address)).count() {
         _ if !wrong.is_empty() => {
-            let text = format!("not as declared: {}", listed(&wrong, NAMED));
-            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP))
+            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, wrong.join("; ")).with_help(help))
         }
         0 => Check::undeclared(subject, "the stack has none"),
         count => Check::ok(subject, format!("{count} are as declared")),
@@ -205,12 +230,17 @@ mod tests {
         let others =
             [Address::of(&["a", "kube", "shop", "Secret", "app"]), Address::of(&["a", "machine", "node-1"])];
         let judged = |differing: &[&Address], unchanged: &[Address]| {
-            let check = judge("policies", &["NetworkPolicy"], differing, unchanged);
+            let check = judge("policies", &["NetworkPolicy"], differing, &[], unchanged);
             (check.outcome, check.text)
         };
-        assert_eq!(judged(&[&others[0]], &[api.clone(), web]), (Outcome::Ok, "2 are as declared".to_owned()));
+        assert_eq!(
+            judged(&[&others[0]], &[api.clone(), web.clone()]),
+            (Outcome::Ok, "2 are as declared".to_owned())
+        );
         assert_eq!(judged(&[], &others).0, Outcome::Undeclared);
         let missing = judged(&[&api], &others);
         assert_eq!(missing, (Outcome::Failed, "not as declared: NetworkPolicy/api".to_owned()));
+        let both = judge("policies", &["NetworkPolicy"], &[&api, &web], &[&web], &[]);
+        assert_eq!(both.text, "not as declared: NetworkPolicy/api; applied and gone: NetworkPolicy/web");
     }
 }
