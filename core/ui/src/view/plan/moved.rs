@@ -5,8 +5,14 @@ use honey_plan::{Moved, Movement};
 
 /// The error for one thing that is not as it was when the plan was made.
 pub fn moved(thing: &Moved) -> Diagnostic {
-    let text =
-        format!("infrastructure has changed since the plan: {}: {}", thing.address, describe(&thing.what));
+    let what = match &thing.what {
+        // The fields of such a resource are honey's own, and not those of the manifest.
+        Movement::Changed { .. } if thing.address.object_kind().is_some() => {
+            "it has changed in the cluster".to_owned()
+        }
+        other => describe(other),
+    };
+    let text = format!("infrastructure has changed since the plan: {}: {what}", thing.address);
     Diagnostic::error(codes::CHANGED_SINCE_PLAN, text).with_help("make a new plan")
 }
 
@@ -26,9 +32,22 @@ fn describe(movement: &Movement) -> String {
 
 #[cfg(test)]
 mod tests {
-    use honey_plan::Movement;
+    use honey_model::Address;
+    use honey_plan::{Moved, Movement};
 
-    use super::describe;
+    use super::{describe, moved};
+
+    #[test]
+    fn an_object_of_a_cluster_names_no_fields_of_its_record() {
+        let summary = moved(&Moved {
+            address: Address::of(&["a", "kube", "shop", "Deployment", "web"]),
+            before: String::new(),
+            after: String::new(),
+            what: Movement::Changed { fields: vec!["earlier".to_owned(), "object".to_owned()] },
+        })
+        .summary;
+        assert!(summary.ends_with("Deployment/web: it has changed in the cluster"), "{summary}");
+    }
 
     #[test]
     fn fields_are_named_where_they_are_known() {
