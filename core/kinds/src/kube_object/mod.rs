@@ -53,7 +53,7 @@ pub(crate) use facts::{applied_ownership, found_ownership, going};
 use last_applied::LastApplied;
 use late_kind::{get, put, put_new};
 use listings::{Listings, is_outdated};
-use refusal::is_defined_by_honey;
+use refusal::{cannot_change, is_defined_by_honey};
 pub(crate) use refusal::{in_the_way, refuse_invalid};
 
 /// How long an object may take to become ready, where its manifest does not give it more.
@@ -481,11 +481,6 @@ async fn identity(context: &CallContext, cluster: &dyn Cluster, object: &Value) 
     let identity = ObjectIdentity::of(object, &|_, _| asked);
     Ok(identity
         .map_or_else(|| format!("{group}/{}/{NO_NAMESPACE}/{}", name.kind, name.name), |id| id.to_string()))
-}
-
-fn cannot_change(fault: &Fault) -> String {
-    let message = fault.vendor.as_ref().map_or(fault.message.as_str(), |vendor| vendor.message.as_str());
-    format!("it cannot be changed in place: {}", honey_model::text::visible(message, 300))
 }
 
 fn no_cluster() -> Fault {

@@ -3,6 +3,7 @@
 use honey_model::{
     Fault, codes,
     kubernetes::{group_of, is_own_group},
+    text::visible,
 };
 use honey_ports::{
     CallContext,
@@ -66,4 +67,41 @@ pub(super) async fn is_defined_by_honey(
     let is_its =
         |one: &Value| one["spec"]["group"] == group && one["spec"]["names"]["kind"] == name.kind.as_str();
     Ok(definitions.iter().any(|one| is_its(one) && !facts::is_somebodys(one)))
+}
+
+/// Why an object is replaced, in the words of the API. Where those quote the value, which may be a whole pod, only the fields
+/// are named: the fault ends with them.
+pub(super) fn cannot_change(fault: &Fault) -> String {
+    let said = fault.vendor.as_ref().map_or(fault.message.as_str(), |vendor| vendor.message.as_str());
+    let fields = fault.message.rsplit_once(": ").and_then(|(_, end)| end.strip_suffix(" cannot change"));
+    let why = match fields.filter(|fields| !fields.is_empty() && said.contains("Invalid value: ")) {
+        Some(fields) if fields.contains(", ") => format!("{fields} are immutable"),
+        Some(field) => format!("{field} is immutable"),
+        None => said.to_owned(),
+    };
+    format!("it cannot be changed in place: {}", visible(&why, 300))
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_model::{Fault, FaultClass, VendorError, codes};
+
+    use super::cannot_change;
+
+    #[test]
+    fn an_immutable_field_is_named_without_its_value() {
+        let why = |said: &str| {
+            let text = "apply Job/migrate: spec.template cannot change";
+            let mut fault = Fault::new(FaultClass::Conflict, codes::FIELD_IMMUTABLE, text);
+            let (code, message) = ("Invalid".to_owned(), said.to_owned());
+            fault.vendor = Some(VendorError { status: 422, code, message, request_id: None });
+            cannot_change(&fault)
+        };
+        assert_eq!(
+            why(r#"spec.template: Invalid value: {"metadata":{}}: field is immutable"#),
+            "it cannot be changed in place: spec.template is immutable"
+        );
+        let rule = "spec: Forbidden: spec is immutable after creation except resources.requests";
+        assert!(why(rule).ends_with(rule));
+    }
 }
