@@ -100,7 +100,7 @@ pub async fn wire(loaded: Loaded, scope: Scope<'_>, options: Options) -> Result<
         plugins.iter().map(|(id, plugin)| (id.clone(), plugin.clone() as Arc<dyn Capabilities>)).collect();
     let registries =
         registries.into_iter().map(|(name, plugin)| (name, plugin as Arc<dyn Capabilities>)).collect();
-    let clusters = Arc::new(honey_kube::KubeClusters);
+    let clusters = Arc::new(honey_kube::MaskingClusters(secrets.clone()));
     let probe = Arc::new(Outside);
     let notifier = Arc::new(honey_probe::WebhookNotifier);
     let ports = Ports {

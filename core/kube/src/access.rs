@@ -2,14 +2,17 @@
 
 use std::{
     pin::pin,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::Duration,
 };
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use futures::{AsyncBufReadExt as _, AsyncReadExt as _};
-use honey_model::{Fault, FaultClass};
-use honey_ports::CallContext;
+use honey_model::{Fault, FaultClass, Secret, SecretName};
+use honey_ports::{CallContext, Secrets};
 use http::{Method, Request};
 use kube::Client;
 use serde_json::Value;
@@ -40,6 +43,8 @@ pub(crate) struct Endpoint {
 pub(crate) struct Access {
     endpoints: Vec<Endpoint>,
     current: AtomicUsize,
+    /// The project's, to be masked.
+    secrets: Option<Arc<dyn Secrets>>,
 }
 
 /// A request that may be sent again: everything honey sends is idempotent.
@@ -80,6 +85,11 @@ impl<'a> Call<'a> {
         Self { what: what.into(), method, path, content_type, body, again_after_429: true }
     }
 
+    /// Whether its body may have the values of a Secret.
+    fn sends_secret(&self) -> bool {
+        self.path.contains("/secrets") && !self.body.is_empty()
+    }
+
     /// A patch, in which null removes.
     pub(crate) fn merge(what: impl Into<String>, path: &'a str, patch: &Value) -> Self {
         Self::send(what, Method::PATCH, path, "application/merge-patch+json", patch)
@@ -87,8 +97,16 @@ impl<'a> Call<'a> {
 }
 
 impl Access {
-    pub(crate) fn new(endpoints: Vec<Endpoint>) -> Self {
-        Self { endpoints, current: AtomicUsize::new(0) }
+    pub(crate) fn new(endpoints: Vec<Endpoint>, secrets: Option<Arc<dyn Secrets>>) -> Self {
+        Self { endpoints, current: AtomicUsize::new(0), secrets }
+    }
+
+    /// The project's secrets that are at hand. Any of them may be part of a value of a Secret.
+    pub(crate) async fn own_secrets(&self) -> Vec<(SecretName, Secret)> {
+        match &self.secrets {
+            Some(secrets) => secrets.at_hand().await,
+            None => Vec::new(),
+        }
     }
 
     /// The answer as text. `Err` keeps kube's error for those who look at its status.
@@ -96,10 +114,12 @@ impl Access {
         let limit = context.deadline.min(REQUEST_TIMEOUT);
         tokio::select! {
             answer = tokio::time::timeout(limit, self.with_retries(call)) => match answer {
-                Ok(answer) => answer.map_err(|(server, error)| {
-                    let fault = refused(call, &error).from_origin(format!("kubernetes {server}"));
-                    Refusal { fault, error: Some(error) }
-                }),
+                Ok(Ok(text)) => Ok(text),
+                Ok(Err((server, error))) => {
+                    let own = if call.sends_secret() { self.own_secrets().await } else { Vec::new() };
+                    let fault = refused(call, &error, &own).from_origin(format!("kubernetes {server}"));
+                    Err(Refusal { fault, error: Some(error) })
+                }
                 Err(_) => Err(Refusal { fault: fault::timed_out(&call.what, limit), error: None }),
             },
             () = context.cancel.canceled() => Err(Refusal { fault: fault::canceled(&call.what), error: None }),
@@ -193,13 +213,13 @@ impl Access {
 }
 
 /// What kube reported of a call. The API and its webhooks may quote what they refuse: not the values of a Secret.
-fn refused(call: &Call<'_>, error: &kube::Error) -> Fault {
+fn refused(call: &Call<'_>, error: &kube::Error, own: &[(SecretName, Secret)]) -> Fault {
     let mut found = fault::from_kube(&call.what, error);
     if let (kube::Error::Api(status), Some(vendor)) = (error, &mut found.vendor)
-        && call.path.contains("/secrets")
+        && call.sends_secret()
         && let Ok(sent) = serde_json::from_slice::<Value>(&call.body)
     {
-        vendor.message = fault::printable(&secret_values::scrubber(&[sent]).text(&status.message));
+        vendor.message = fault::printable(&secret_values::scrubber(&[sent], own).text(&status.message));
     }
     found
 }

@@ -8,7 +8,10 @@ use std::{sync::Arc, sync::Once, time::Duration};
 
 use async_trait::async_trait;
 use honey_model::{Fault, FaultClass, Secret};
-use honey_ports::cluster::{Cluster, Clusters};
+use honey_ports::{
+    Secrets,
+    cluster::{Cluster, Clusters},
+};
 use kube::{
     Config,
     config::{KubeConfigOptions, Kubeconfig},
@@ -37,7 +40,17 @@ pub struct KubeClusters;
 #[async_trait]
 impl Clusters for KubeClusters {
     async fn connect(&self, kubeconfig: &Secret) -> Result<Arc<dyn Cluster>, Fault> {
-        Ok(Arc::new(connect(kubeconfig).await?))
+        Ok(Arc::new(connect(kubeconfig, None).await?))
+    }
+}
+
+/// The same for a project: its secrets are masked in what is quoted of a cluster, besides the cluster's own.
+pub struct MaskingClusters(pub Arc<dyn Secrets>);
+
+#[async_trait]
+impl Clusters for MaskingClusters {
+    async fn connect(&self, kubeconfig: &Secret) -> Result<Arc<dyn Cluster>, Fault> {
+        Ok(Arc::new(connect(kubeconfig, Some(self.0.clone())).await?))
     }
 }
 
@@ -56,7 +69,7 @@ fn unusable(why: impl std::fmt::Display) -> Fault {
 }
 
 /// Reads the text and builds a client for each server. Contacts nobody yet.
-async fn connect(kubeconfig: &Secret) -> Result<KubeCluster, Fault> {
+async fn connect(kubeconfig: &Secret, secrets: Option<Arc<dyn Secrets>>) -> Result<KubeCluster, Fault> {
     install_provider();
     let text = kubeconfig.expose_str().ok_or_else(|| unusable("it is not text"))?;
     // A parser's message may quote the text, which holds keys.
@@ -87,7 +100,7 @@ async fn connect(kubeconfig: &Secret) -> Result<KubeCluster, Fault> {
             client::of(&config).map_err(|error| fault::from_kube("cannot use the kubeconfig", &error))?;
         endpoints.push(Endpoint { name, client });
     }
-    Ok(KubeCluster::new(Access::new(endpoints)))
+    Ok(KubeCluster::new(Access::new(endpoints, secrets)))
 }
 
 /// Commands, files, proxies and switched-off verification.

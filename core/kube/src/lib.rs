@@ -36,6 +36,6 @@ mod watch;
 mod workload;
 
 pub use cluster::KubeCluster;
-pub use connect::KubeClusters;
+pub use connect::{KubeClusters, MaskingClusters};
 pub use honey_ports::cluster::FIELD_MANAGER;
 pub use normalise::normalise;

@@ -1,7 +1,8 @@
 //! What is quoted of a cluster, without secrets: a pod may print whatever it was given.
 //!
-//! A pod gets its secrets from the Secrets of its namespace, whoever made them, so these say what is masked. They are read only
-//! when there is something to quote. Masking comes first: a secret that was cut or escaped is not recognised.
+//! A pod gets its secrets from the Secrets of its namespace, whoever made them, so these say what is masked. So do the
+//! project's own secrets, each of which may be any part of a value. Both are read only when there is something to quote.
+//! Masking comes first: a secret that was cut or escaped is not recognised.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -74,7 +75,7 @@ pub(crate) async fn masked(access: &Access, context: &CallContext, mut objects: 
     objects
 }
 
-/// What masks the Secrets of a namespace, as they are now.
+/// What masks the Secrets of a namespace, as they are now, and the project's own secrets.
 pub(crate) async fn secrets_of(
     access: &Access,
     context: &CallContext,
@@ -82,7 +83,7 @@ pub(crate) async fn secrets_of(
 ) -> Result<Scrubber, Fault> {
     let path = format!("/api/v1/namespaces/{}/secrets", segment(namespace));
     let secrets = workload::list(access, context, &path, "").await?;
-    Ok(secret_values::scrubber(&secrets))
+    Ok(secret_values::scrubber(&secrets, &access.own_secrets().await))
 }
 
 fn namespace_of(object: &Value) -> Option<&str> {

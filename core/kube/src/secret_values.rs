@@ -1,7 +1,7 @@
 //! What of a Kubernetes Secret is masked: its values, and the parts of them that a program may print alone. Pure.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use honey_model::{Secret, scrub::Scrubber, text::from_percent};
+use honey_model::{Secret, SecretName, scrub::Scrubber, text::from_percent};
 use serde_json::Value;
 
 /// Shorter values are settings, such as `false` or a port, unless they are called a password: masking them garbles a text.
@@ -12,6 +12,8 @@ const SHORTEST_PASSWORD: usize = 4;
 const SHORTEST_LINE: usize = 8;
 /// So many letters and digits in a row are a token, wherever they stand.
 const SHORTEST_TOKEN: usize = 20;
+/// A word, a segment of a path or a value of a query is taken for a token from this length on, if it has letters and digits.
+const SHORTEST_PIECE: usize = 12;
 /// Larger values are not taken apart.
 const LARGEST: usize = 64 << 10;
 
@@ -22,9 +24,15 @@ const HELM_RELEASE: &str = "helm.sh/release.v1";
 /// Keys with what everybody may know.
 const PUBLIC: [&str; 3] = ["ca.crt", "tls.crt", "namespace"];
 
-/// What masks the values of these Secrets.
-pub(crate) fn scrubber(secrets: &[Value]) -> Scrubber {
+/// What masks the values of these Secrets, and the project's `own` secrets.
+pub(crate) fn scrubber(secrets: &[Value], own: &[(SecretName, Secret)]) -> Scrubber {
     let mut scrubber = Scrubber::default();
+    for (name, value) in own {
+        let value = value.expose().trim_ascii();
+        if value.len() >= shortest_of(name.as_str()) {
+            scrubber.add(value);
+        }
+    }
     for secret in secrets.iter().filter(|secret| secret["type"] != HELM_RELEASE) {
         for (key, encoded) in secret["data"].as_object().into_iter().flatten() {
             if !PUBLIC.contains(&key.as_str())
@@ -43,7 +51,7 @@ fn add(scrubber: &mut Scrubber, key: &str, value: &Secret) {
             scrubber.add(part);
         }
     };
-    let shortest = if is_password(key) { SHORTEST_PASSWORD } else { SHORTEST };
+    let shortest = shortest_of(key);
     if value.expose().trim_ascii().len() < shortest {
         return;
     }
@@ -55,12 +63,28 @@ fn add(scrubber: &mut Scrubber, key: &str, value: &Secret) {
         for word in line.split(|c: char| !c.is_ascii_alphanumeric()) {
             keep(word.as_bytes(), SHORTEST_TOKEN);
         }
-        for password in in_logins(line).into_iter().chain(named(line)) {
+        for password in in_logins(line).into_iter().chain(named(line)).chain(tokens(line)) {
             keep(password.as_bytes(), SHORTEST_PASSWORD);
             let decoded: Vec<u8> = from_percent(password.as_bytes()).collect();
             keep(Secret::new(decoded).expose(), SHORTEST_PASSWORD);
         }
     }
+}
+
+/// From which length on a value of this name is masked.
+fn shortest_of(name: &str) -> usize {
+    if is_password(name) { SHORTEST_PASSWORD } else { SHORTEST }
+}
+
+/// What looks like a token in a line: `Bearer TOKEN`, `/hooks/TOKEN?sig=TOKEN`. Not the name of a host. For the secrets that
+/// are not at hand.
+fn tokens(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|c: char| c.is_whitespace() || "/?&=#:@,;\"'".contains(c)).filter(|piece| {
+        piece.len() >= SHORTEST_PIECE
+            && piece.contains(|c: char| c.is_ascii_digit())
+            && piece.contains(|c: char| c.is_ascii_alphabetic())
+            && !piece.contains('.')
+    })
 }
 
 fn is_password(name: &str) -> bool {
@@ -101,12 +125,13 @@ fn named(line: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use base64::{Engine as _, engine::general_purpose::STANDARD};
+    use honey_model::{Secret, SecretName};
     use serde_json::json;
 
     use super::scrubber;
 
     fn masked(key: &str, value: &str, text: &str) -> String {
-        scrubber(&[json!({ "data": { (key): STANDARD.encode(value) } })]).text(text)
+        scrubber(&[json!({ "data": { (key): STANDARD.encode(value) } })], &[]).text(text)
     }
 
     #[test]
@@ -121,10 +146,21 @@ mod tests {
             (r#"{"auths":{"registry.example":{"username":"shop","password":"canary"}}}"#, "canary"),
             ("smtp:\n  api_key: canary\n", "canary"),
             ("-----BEGIN-----\nfirst+line\ncanary+line\n-----END-----\n", "canary+line"),
+            ("Bearer canary445566", "canary445566"),
+            ("https://hooks.example/x?sig=canary%2B778899&v=1", "canary+778899"),
+            ("https://hooks.example/canary-778899/x", "canary-778899"),
             ("https://hooks.example/services/canary0123456789abcdef", "canary0123456789abcdef"),
         ] {
             assert_eq!(masked("VALUE", value, &format!("shop has <{part}>")), "shop has <****>", "{value}");
         }
+    }
+
+    #[test]
+    fn a_secret_of_the_project_is_masked_whatever_it_is_part_of() {
+        let own = [("sig", "canary"), ("pin-key", "k9x2"), ("user", "shop")]
+            .map(|(name, value)| (SecretName::new(name).unwrap(), Secret::new(value)));
+        let secret = json!({ "data": { "VALUE": STANDARD.encode("v1canaryk9x2shop") } });
+        assert_eq!(scrubber(&[secret], &own).text("shop has canary, k9x2"), "shop has ****, ****");
     }
 
     #[test]
@@ -136,6 +172,7 @@ mod tests {
             ("PORT", "5432"),
             ("PASSWORD", "o"),
             ("namespace", "honeydue"),
+            ("URL", "postgres://db-1.honeydue.example:5432/production"),
         ] {
             assert_eq!(masked(key, value, text), text, "{key}");
         }

@@ -49,6 +49,11 @@ pub trait Secrets: Send + Sync {
         let _ = prefix;
         Vec::new()
     }
+    /// Every secret that can be read without troubling anybody, for masking. Makes nothing and starts no program: one that a
+    /// program prints is among them once that has run. Leaves out what cannot be read.
+    async fn at_hand(&self) -> Vec<(SecretName, Secret)> {
+        Vec::new()
+    }
     /// The project's private key for fingerprints, made with the first call and the same ever after.
     ///
     /// # Errors

@@ -65,6 +65,11 @@ impl Programs {
         })
     }
 
+    /// Whether a program has run to its end, so that to ask for its secret starts nothing.
+    pub(crate) async fn has_run(&self, command: &[String]) -> bool {
+        self.answers.lock().await.get(command).is_some_and(|answer| answer.initialized())
+    }
+
     async fn run(&self, command: &[String]) -> Printed {
         let Some((program, arguments)) = command.split_first() else {
             return Err("it names no program".to_owned());

@@ -2,7 +2,7 @@
 //! honey generates or plugins are handed.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
@@ -289,6 +289,16 @@ impl Vault {
         }
     }
 
+    /// Whether to read a secret starts no program and waits for none, as at a pipe.
+    async fn is_at_hand(&self, name: &SecretName) -> bool {
+        match self.sources.named.get(name) {
+            Some(Source::Command { command, programs, .. }) => programs.has_run(command).await,
+            Some(Source::Age { own, .. }) => Box::pin(self.is_at_hand(own)).await,
+            Some(Source::File { path, .. }) => path.is_file(),
+            Some(Source::Env { .. } | Source::Taken { .. } | Source::Generate(_)) | None => true,
+        }
+    }
+
     fn missing(&self, name: &SecretName) -> Fault {
         let (place, help) = match self.sources.named.get(name) {
             Some(Source::Env { variable, .. }) => {
@@ -329,6 +339,20 @@ impl Secrets for Vault {
     async fn stored(&self, prefix: &str) -> Vec<SecretName> {
         let names = self.kept.names().await.unwrap_or_default();
         names.iter().filter(|name| name.starts_with(prefix)).flat_map(|name| SecretName::new(name)).collect()
+    }
+
+    async fn at_hand(&self) -> Vec<(SecretName, Secret)> {
+        let mut names: BTreeSet<SecretName> = self.stored("").await.into_iter().collect();
+        names.extend(self.sources.named.keys().cloned());
+        let mut found = Vec::new();
+        for name in names {
+            if self.is_at_hand(&name).await
+                && let Ok(Some(secret)) = self.find(&name).await
+            {
+                found.push((name, secret));
+            }
+        }
+        found
     }
 
     async fn get(&self, name: &SecretName) -> Result<Secret, Fault> {

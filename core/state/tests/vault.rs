@@ -257,6 +257,31 @@ async fn a_program_runs_once_and_what_it_complains_of_tells_no_secret() {
     }
 }
 
+#[tokio::test]
+async fn for_what_is_at_hand_nothing_is_run_or_made() {
+    let folder = tempfile::tempdir().unwrap();
+    let programs = Arc::new(Programs::new(folder.path().to_owned()));
+    let command = ["sh", "-c", ": >ran; printf canary-printed"].map(str::to_owned).into();
+    let sealed =
+        Source::Age { path: folder.path().join("sealed"), entry: None, raw: false, own: name("printed") };
+    let named = BTreeMap::from([
+        (name("printed"), Source::Command { command, raw: false, programs }),
+        (name("sealed"), sealed),
+        (name("variable"), Source::Env { variable: "IT".into(), raw: false }),
+        (name("made"), Source::Generate(32)),
+    ]);
+    let environment = Arc::new(|_: &str| Some(b"canary-env".to_vec()));
+    let vault = Vault::open(&folder.path().join("secrets"), Sources { named, environment }).unwrap();
+    vault.put(&name("plugin.handed"), &Secret::new("canary-handed")).await.unwrap();
+    let values = |all: Vec<(SecretName, Secret)>| -> Vec<String> {
+        all.iter().map(|(_, secret)| secret.expose_str().unwrap().to_owned()).collect()
+    };
+    assert_eq!(values(vault.at_hand().await), ["canary-handed", "canary-env"]);
+    assert!(!folder.path().join("ran").exists());
+    vault.get(&name("printed")).await.unwrap();
+    assert_eq!(values(vault.at_hand().await), ["canary-handed", "canary-printed", "canary-env"]);
+}
+
 /// As password managers start an agent, which has their output open as long as it runs.
 #[tokio::test]
 async fn a_program_may_leave_another_one_behind() {

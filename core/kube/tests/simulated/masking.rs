@@ -1,8 +1,15 @@
 //! What is quoted of a cluster has no secrets.
 
+use std::sync::Arc;
+
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use honey_kube::MaskingClusters;
 use honey_lab::kube::{ApiFault, JobFault};
-use honey_ports::cluster::Readiness;
+use honey_model::{Fault, Secret, SecretName};
+use honey_ports::{
+    Secrets,
+    cluster::{Clusters as _, Readiness},
+};
 use serde_json::{Value, json};
 
 use crate::support::{Rehearsal, job, object_name, rehearse};
@@ -44,6 +51,47 @@ async fn the_end_of_a_log_has_no_secret_nor_half_of_one() {
     let message = failure(&lab, log).await;
     assert!(message.contains("cannot open ****") && message.contains("no login with ****"), "{message}");
     assert!(!message.contains("canary"), "{message}");
+}
+
+/// A project with one secret.
+struct Project;
+
+#[async_trait::async_trait]
+impl Secrets for Project {
+    async fn at_hand(&self) -> Vec<(SecretName, Secret)> {
+        vec![(SecretName::new("sig").unwrap(), Secret::new("canary"))]
+    }
+
+    async fn get(&self, _: &SecretName) -> Result<Secret, Fault> {
+        unreachable!("it may start a program")
+    }
+
+    async fn exists(&self, _: &SecretName) -> bool {
+        unreachable!("it may start a program")
+    }
+
+    async fn put(&self, _: &SecretName, _: &Secret) -> Result<(), Fault> {
+        unreachable!("masking changes nothing")
+    }
+
+    async fn forget(&self, _: &SecretName) -> Result<(), Fault> {
+        unreachable!("masking changes nothing")
+    }
+
+    async fn fingerprint_key(&self) -> Result<Secret, Fault> {
+        unreachable!("masking changes nothing")
+    }
+}
+
+#[tokio::test]
+async fn a_secret_of_the_project_is_masked_in_a_log_and_in_a_refusal() {
+    let mut lab = rehearse().await;
+    let kubeconfig = Secret::new(lab.lab.kubeconfig_yaml(&format!("https://{}", lab.at)));
+    lab.cluster = MaskingClusters(Arc::new(Project)).connect(&kubeconfig).await.unwrap();
+    let message = failure(&lab, "bad sig canary".into()).await;
+    assert!(message.contains("bad sig ****"), "{message}");
+    lab.lab.script_api(refusal("PATCH", "bad sig canary".into()));
+    assert_eq!(lab.apply(&secret()).await.unwrap_err().vendor.unwrap().message, "bad sig ****");
 }
 
 #[tokio::test]
