@@ -69,15 +69,15 @@ pub(super) async fn is_defined_by_honey(
     Ok(definitions.iter().any(|one| is_its(one) && !facts::is_somebodys(one)))
 }
 
-/// Why an object is replaced, in the words of the API. Where those quote the value, which may be a whole pod, only the fields
-/// are named: the fault ends with them.
+/// Why an object is replaced, in the words of the API. An object that these quote is left out: it may be a whole pod.
 pub(super) fn cannot_change(fault: &Fault) -> String {
-    let said = fault.vendor.as_ref().map_or(fault.message.as_str(), |vendor| vendor.message.as_str());
-    let fields = fault.message.rsplit_once(": ").and_then(|(_, end)| end.strip_suffix(" cannot change"));
-    let why = match fields.filter(|fields| !fields.is_empty() && said.contains("Invalid value: ")) {
-        Some(fields) if fields.contains(", ") => format!("{fields} are immutable"),
-        Some(field) => format!("{field} is immutable"),
-        None => said.to_owned(),
+    let text = fault.vendor.as_ref().map_or(fault.message.as_str(), |vendor| vendor.message.as_str());
+    let why = match text.split_once("Invalid value: ").filter(|(_, value)| value.contains('{')) {
+        // The end of a long text is cut off.
+        Some((field, value)) => {
+            format!("{field}{}", value.rsplit_once("}: ").map_or("field is immutable", |(_, why)| why))
+        }
+        None => text.to_owned(),
     };
     format!("it cannot be changed in place: {}", visible(&why, 300))
 }
@@ -89,19 +89,20 @@ mod tests {
     use super::cannot_change;
 
     #[test]
-    fn an_immutable_field_is_named_without_its_value() {
-        let why = |said: &str| {
-            let text = "apply Job/migrate: spec.template cannot change";
-            let mut fault = Fault::new(FaultClass::Conflict, codes::FIELD_IMMUTABLE, text);
-            let (code, message) = ("Invalid".to_owned(), said.to_owned());
+    fn an_immutable_field_is_named_without_the_object_that_it_has() {
+        let short = r#"type: Invalid value: "Opaque": field is immutable"#;
+        for (message, why) in [
+            (
+                r#"roleRef: Invalid value: {"name":"a"}: cannot change roleRef"#,
+                "roleRef: cannot change roleRef",
+            ),
+            (r#"spec.template: Invalid value: {"metadata":{"la… (cut)"#, "spec.template: field is immutable"),
+            (short, short),
+        ] {
+            let mut fault = Fault::new(FaultClass::Conflict, codes::FIELD_IMMUTABLE, "cannot apply");
+            let (code, message) = ("Invalid".to_owned(), message.to_owned());
             fault.vendor = Some(VendorError { status: 422, code, message, request_id: None });
-            cannot_change(&fault)
-        };
-        assert_eq!(
-            why(r#"spec.template: Invalid value: {"metadata":{}}: field is immutable"#),
-            "it cannot be changed in place: spec.template is immutable"
-        );
-        let rule = "spec: Forbidden: spec is immutable after creation except resources.requests";
-        assert!(why(rule).ends_with(rule));
+            assert_eq!(cannot_change(&fault), format!("it cannot be changed in place: {why}"));
+        }
     }
 }
