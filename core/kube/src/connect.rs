@@ -187,7 +187,7 @@ mod tests {
             ),
             ("    insecure-skip-tls-verify: true\n", "    token: t\n", "insecure-skip-tls-verify"),
         ] {
-            let fault = connect(&kubeconfig(cluster, user)).await.err().unwrap();
+            let fault = connect(&kubeconfig(cluster, user), None).await.err().unwrap();
             assert_eq!(fault.code, "HNY0605");
             assert!(fault.message.contains(word), "{}", fault.message);
         }
@@ -195,7 +195,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_broken_kubeconfig_is_not_quoted() {
-        let fault = connect(&Secret::new("users: [canary-secret")).await.err().unwrap();
+        let fault = connect(&Secret::new("users: [canary-secret"), None).await.err().unwrap();
         assert!(!format!("{fault:?}").contains("canary"), "{fault:?}");
     }
 }

@@ -64,10 +64,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     with_session(context, Scope::One(arguments.provider.as_deref()), Show::Events, async |wired| {
         wired.session.confirm_off(&arguments.confirm_off).await?;
         if arguments.plan_only {
-            return planned(context, wired, arguments, None).await;
+            return Box::pin(planned(context, wired, arguments, None)).await;
         }
         let lock = lock(&wired.session, "rollback").await?;
-        let result = planned(context, wired, arguments, Some(lock.as_ref())).await;
+        let result = Box::pin(planned(context, wired, arguments, Some(lock.as_ref()))).await;
         let released = lock.release().await;
         let exit = result?;
         released?;
