@@ -41,7 +41,20 @@ pub(crate) fn encode(state: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(&document).expect("a document is plain data and always serialises")
 }
 
+/// What a document holds that is byte for byte as [`encode`] writes one, with a digest that fits. Nothing is parsed for that.
+fn as_written(bytes: &[u8]) -> Option<&str> {
+    let head = format!(r#"{{"format":{STATE_VERSION},"digest":""#);
+    let rest = std::str::from_utf8(bytes).ok()?.strip_prefix(head.as_str())?;
+    let (digest, held) = rest.strip_suffix('}')?.split_once(r#"","state":"#)?;
+    let is_object = held.starts_with('{') && held.ends_with('}');
+    (is_object && Digest::of_bytes(held.as_bytes()).as_str() == digest).then_some(held)
+}
+
 pub(crate) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Unreadable> {
+    // One pass for what is in order. All else takes two, which also say what is wrong with it.
+    if let Some(read) = as_written(bytes).and_then(|held| serde_json::from_str(held).ok()) {
+        return Ok(read);
+    }
     let corrupt = |error: serde_json::Error| Unreadable::Corrupt(error.to_string());
     // Only what does not read as a document of ours is read again for its format.
     let (format, document) = match serde_json::from_slice::<Document<'a>>(bytes) {
@@ -132,4 +145,26 @@ pub(crate) async fn copy(folder: &str, from: &Documents<'_>, to: &Documents<'_>)
         written.map_err(|error| fault_of(&format!("write {place} in"), &to.lease.shown, &error))
     });
     stream::iter(copies).buffer_unordered(AT_ONCE).try_collect().await
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{Unreadable, as_written, decode, encode};
+
+    #[test]
+    fn what_honey_wrote_is_read_in_one_pass_and_all_else_is_still_judged() {
+        let held = json!({ "serial": 1 });
+        let written = String::from_utf8(encode(&held)).unwrap();
+        assert_eq!(as_written(written.as_bytes()), Some(r#"{"serial":1}"#));
+
+        let spaced = format!("{written}\n");
+        assert_eq!(as_written(spaced.as_bytes()), None);
+        assert_eq!(decode::<Value>(spaced.as_bytes()).ok(), Some(held));
+
+        let changed = written.replace(r#""serial":1"#, r#""serial":2"#);
+        assert!(matches!(decode::<Value>(changed.as_bytes()), Err(Unreadable::Corrupt(_))));
+        assert!(matches!(decode::<u64>(written.as_bytes()), Err(Unreadable::Newer(_))));
+    }
 }
