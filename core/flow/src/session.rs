@@ -21,6 +21,7 @@ use honey_ports::{
     CallContext, Driver, Progress, Secrets,
     call::{Cancel, Checkpoint, NoCheckpoint},
     cluster::{Cluster, ObjectName},
+    store::Reloaded,
 };
 use honey_reach::Ports;
 
@@ -35,6 +36,9 @@ fn one_form(id: &mut String) {
         *id = identity.to_string();
     }
 }
+
+/// A state with the digest of the document that it was parsed from.
+type Parsed = tokio::sync::Mutex<Option<(Digest, Arc<State>)>>;
 
 /// One run's surroundings. Cheap to clone.
 #[derive(Clone)]
@@ -77,6 +81,8 @@ pub struct Session {
     pub(crate) is_offline: bool,
     /// What stands for the state, where it was read once for many questions.
     pub(crate) read: Option<Arc<State>>,
+    /// The state that was parsed last, where it is looked at several times in a row.
+    pub(crate) parsed: Option<Arc<Parsed>>,
 }
 
 impl Session {
@@ -110,6 +116,7 @@ impl Session {
             believed: Arc::default(),
             is_offline: false,
             read: None,
+            parsed: None,
         }
     }
 
@@ -242,20 +249,56 @@ impl Session {
         if let Some(state) = &self.read {
             return Ok(State::clone(state));
         }
+        Ok(self.as_loaded(self.ports.store.load().await?))
+    }
+
+    /// The same for who only looks at it. The store is asked just as often; in a session that is [`Self::remembering`], a
+    /// document that is the same as the last time is not parsed again.
+    pub(crate) async fn shared_state(&self) -> Result<Arc<State>, Fault> {
+        if let Some(state) = &self.read {
+            return Ok(Arc::clone(state));
+        }
+        let Some(parsed) = &self.parsed else { return self.state().await.map(Arc::new) };
+        let last = parsed.lock().await.clone();
+        let known = last.as_ref().map(|(digest, _)| digest);
+        let reloaded = self.ports.store.reload(known).await?;
+        match (reloaded, last) {
+            (Reloaded::Same, Some((_, state))) => Ok(state),
+            (Reloaded::Same, None) => self.state().await.map(Arc::new),
+            (Reloaded::Read { state, digest }, _) => {
+                let state = Arc::new(self.as_loaded(state.map(|state| *state)));
+                *parsed.lock().await = digest.map(|digest| (digest, Arc::clone(&state)));
+                Ok(state)
+            }
+        }
+    }
+
+    /// The same surroundings, which keep in memory what [`Self::shared_state`] gave last.
+    pub(crate) fn remembering(&self) -> Self {
+        Self { parsed: Some(Arc::default()), ..self.clone() }
+    }
+
+    /// What the store gave, as every reader gets it.
+    fn as_loaded(&self, loaded: Option<State>) -> State {
         let empty = || State::empty(Digest::of_bytes(self.config.project.name.as_bytes()).short());
-        let mut state = self.ports.store.load().await?.unwrap_or_else(empty);
+        let mut state = loaded.unwrap_or_else(empty);
         for record in state.resources.values_mut().filter(|record| record.driver == DRIVER) {
             if matches!(record.kind.as_str(), KUBE_OBJECT | KUBE_SECRET) {
                 one_form(&mut record.id);
             }
         }
-        Ok(state)
+        state
     }
 
     /// The same for which [`Self::state`] is this one, and asks nobody: checks that belong together judge one state, and its
     /// store may be far away. Not for what waits for the state to change; a second save from it is refused.
     pub(crate) fn as_of(&self, state: &State) -> Self {
-        Self { read: Some(Arc::new(state.clone())), ..self.clone() }
+        self.as_of_shared(Arc::new(state.clone()))
+    }
+
+    /// The same without a copy of the state.
+    pub(crate) fn as_of_shared(&self, state: Arc<State>) -> Self {
+        Self { read: Some(state), ..self.clone() }
     }
 
     /// Who counts as active while `instance` is planned: where nobody ever was,

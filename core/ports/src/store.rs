@@ -1,7 +1,7 @@
 //! What must survive a crash: state, journal, lock.
 
 use async_trait::async_trait;
-use honey_model::{Fault, Revision, State, codes};
+use honey_model::{Digest, Fault, Revision, State, codes};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, value::RawValue};
 
@@ -64,6 +64,20 @@ pub trait Lock: Send + Sync {
     async fn release(&self) -> Result<(), Fault>;
 }
 
+/// What [`StateStore::reload`] found.
+#[derive(Debug)]
+pub enum Reloaded {
+    /// Byte for byte the document that the caller knows.
+    Same,
+    /// Another one, or the store cannot tell.
+    Read {
+        /// As [`StateStore::load`] gives it.
+        state: Option<Box<State>>,
+        /// By which its document is known the next time, where the store can tell.
+        digest: Option<Digest>,
+    },
+}
+
 /// State with its lock and journals.
 #[async_trait]
 pub trait StateStore: Send + Sync {
@@ -72,6 +86,14 @@ pub trait StateStore: Send + Sync {
     /// # Errors
     /// `Unsupported` for a newer format, `Malformed` for a damaged state, with the way to an earlier version.
     async fn load(&self) -> Result<Option<State>, Fault>;
+    /// Reads the state anew, as [`StateStore::load`] does. A document with the digest that an earlier call gave is not
+    /// parsed again.
+    ///
+    /// # Errors
+    /// Those of [`StateStore::load`].
+    async fn reload(&self, _known: Option<&Digest>) -> Result<Reloaded, Fault> {
+        Ok(Reloaded::Read { state: self.load().await?.map(Box::new), digest: None })
+    }
     /// Writes `state` with its serial one higher, atomically, only over the serial it was loaded with. Durable before
     /// it returns. Previous versions are kept.
     ///

@@ -11,10 +11,10 @@ use std::{
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{TryStreamExt, future::OptionFuture};
-use honey_model::{Fault, FaultClass, Revision, State, codes, state::STATE_VERSION};
+use honey_model::{Digest, Fault, FaultClass, Revision, State, codes, state::STATE_VERSION};
 use honey_ports::{
     Event,
-    store::{HistoryEntry, Journal, Lock, LockHolder, StateStore},
+    store::{HistoryEntry, Journal, Lock, LockHolder, Reloaded, StateStore},
 };
 use object_store::{ObjectStore, PutMode, UpdateVersion, local::LocalFileSystem, path::Path};
 use serde::Deserialize;
@@ -288,6 +288,18 @@ impl StateStore for Store {
         }
     }
 
+    async fn reload(&self, known: Option<&Digest>) -> Result<Reloaded, Fault> {
+        let Some(bytes) = self.read().await? else { return Ok(Reloaded::Read { state: None, digest: None }) };
+        let digest = Digest::of_bytes(&bytes);
+        if known == Some(&digest) {
+            return Ok(Reloaded::Same);
+        }
+        match decode::<Box<State>>(&bytes) {
+            Ok(state) => Ok(Reloaded::Read { state: Some(state), digest: Some(digest) }),
+            Err(unreadable) => Err(self.explain(unreadable).await),
+        }
+    }
+
     async fn save(&self, state: &mut State) -> Result<(), Fault> {
         // Held until it is written: of two processes on a local directory one compares after the other has written.
         let _guard = self.lease.guarded().await?;
@@ -427,4 +439,34 @@ fn moved(shown: &str, ours: u64, theirs: u64) -> Fault {
     let message =
         format!("the state in {shown} was written by somebody else (serial {theirs}, ours is {ours})");
     Fault::new(FaultClass::Conflict, codes::STATE_CONFLICT, message).with_help("make a new plan")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use honey_model::State;
+    use honey_ports::store::{Reloaded, StateStore as _};
+    use object_store::memory::InMemory;
+
+    use super::{Options, Store};
+
+    #[tokio::test]
+    async fn a_state_is_the_same_until_anybody_writes_it() {
+        let objects = Arc::new(InMemory::new());
+        let ours = Store::on(objects.clone(), "memory", Options::new("a@b"));
+        let theirs = Store::on(objects, "memory", Options::new("a@b"));
+        let mut state = State::empty("l");
+        theirs.save(&mut state).await.unwrap();
+        let Reloaded::Read { digest, .. } = ours.reload(None).await.unwrap() else {
+            panic!("nothing is known")
+        };
+        assert!(matches!(ours.reload(digest.as_ref()).await.unwrap(), Reloaded::Same));
+
+        theirs.save(&mut state).await.unwrap();
+        let Reloaded::Read { state: read, .. } = ours.reload(digest.as_ref()).await.unwrap() else {
+            panic!("it was written since")
+        };
+        assert_eq!(read.as_deref(), Some(&state));
+    }
 }

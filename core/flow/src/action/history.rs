@@ -83,7 +83,7 @@ pub(crate) fn vouched(session: &Session) -> String {
 
 /// What migrations of an apply made of the schema, to be written behind what was done: `; schema 20240601`.
 pub(crate) async fn schema(session: &Session, ended: &Result<Applied, FlowError>) -> String {
-    let (Ok(applied), Ok(state)) = (ended, session.state().await) else { return String::new() };
+    let (Ok(applied), Ok(state)) = (ended, session.shared_state().await) else { return String::new() };
     let reported = |address: &Address| state.resources.get(address).and_then(version);
     let versions: BTreeSet<&str> = applied.done.iter().filter_map(reported).collect();
     if versions.is_empty() {

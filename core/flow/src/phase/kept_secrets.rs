@@ -72,7 +72,7 @@ pub(crate) async fn forget_unneeded(session: &Session) -> Result<(), Fault> {
     if manifests.is_empty() && before.is_empty() {
         return Ok(());
     }
-    let state = session.state().await?;
+    let state = session.shared_state().await?;
     let applied = applied(&state);
     for kept in before {
         if let Some(name) = rotated(&kept)

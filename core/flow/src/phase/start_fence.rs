@@ -171,7 +171,8 @@ pub(crate) async fn raise_alone(session: &Session, instance: &str) {
 /// # Errors
 /// Where the state cannot be read.
 pub(crate) async fn raise_missing(session: &Session) -> Result<(), Fault> {
-    for instance in unfenced(&session.state().await?) {
+    let state = session.shared_state().await?;
+    for instance in unfenced(&state) {
         raise_alone(session, &instance).await;
     }
     Ok(())

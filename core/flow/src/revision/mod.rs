@@ -58,7 +58,7 @@ pub async fn keep(
     why: &str,
     restores: Option<u64>,
 ) -> Result<Option<u64>, Fault> {
-    let state = session.state().await?;
+    let state = session.shared_state().await?;
     if !state.is_built(instance) {
         return Ok(None);
     }

@@ -6,7 +6,7 @@ use crate::{FlowError, Session, phase::start_fence};
 
 /// A cluster that was switched off without being asked is gone, or knows now what it may run.
 pub(super) async fn deliver_epoch(session: &Session, instance: &str) -> Result<(), FlowError> {
-    if !session.state().await?.silenced.contains_key(instance) {
+    if !session.shared_state().await?.silenced.contains_key(instance) {
         return Ok(());
     }
     start_fence::lower(session, instance).await?;

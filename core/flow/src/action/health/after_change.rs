@@ -1,6 +1,6 @@
 //! What has to hold right after an apply, a rollback or a move: asked until it does.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use honey_model::{Address, Check, State, codes};
 use honey_reach::wait::pause;
@@ -104,8 +104,8 @@ async fn until_they_hold(
     occasion: Option<Occasion<'_>>,
     window: Duration,
 ) -> Result<Vec<Check>, FlowError> {
-    let state = session.state().await?;
-    let session = &Box::new(session.as_of(&state));
+    let state = session.shared_state().await?;
+    let session = &Box::new(session.as_of_shared(Arc::clone(&state)));
     let leads = state.active.may_run_singletons(instance);
     let (started, mut failing_since) = (tokio::time::Instant::now(), None);
     loop {
