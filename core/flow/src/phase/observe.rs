@@ -212,9 +212,9 @@ impl<'a> Run<'a> {
     }
 
     fn observe_wanted(&self, address: Address) -> futures::future::BoxFuture<'a, Settled> {
-        let session = self.session;
+        let (session, state) = (self.session, self.state);
         let wanted = self.normal.resources.get(&address).cloned();
-        let record = self.state.resources.get(&address).cloned();
+        let record = state.resources.get(&address);
         let outputs: HashMap<Address, Value> = match &wanted {
             Some(wanted) => wanted
                 .dependencies()
@@ -244,7 +244,7 @@ impl<'a> Run<'a> {
             };
             let Some(wanted) = wanted else { return answer };
             // Thousands may wait for their turn: the room of a look is taken by those that have it.
-            match Box::pin(read_wanted(session, &wanted, record.as_ref(), &outputs)).await {
+            match Box::pin(read_wanted(session, &wanted, record, &outputs)).await {
                 Ok(reading) => {
                     answer.desired = reading.desired;
                     answer.observation = match reading.found {
