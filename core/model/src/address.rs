@@ -2,15 +2,15 @@
 
 use std::{fmt, str::FromStr, sync::Arc};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 /// A `/`-separated path such as `ovh/machine/node-1` or
 /// `ovh/kube/honeydue/Deployment/api`. Cheap to clone.
 ///
 /// The first segment is the scope: an instance's name, or `shared` or `dns`
 /// for what several instances use.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
+#[serde(try_from = "String")]
 pub struct Address(Arc<str>);
 
 /// Why a text is not an address.
@@ -36,11 +36,14 @@ impl Address {
         if !text.contains('/') {
             return Err(invalid("it needs at least two segments, as in `shared/thing`"));
         }
-        if text.split('/').any(str::is_empty) {
+        if text.as_bytes().split(|byte| *byte == b'/').any(<[u8]>::is_empty) {
             return Err(invalid("a segment is empty"));
         }
-        let allowed = |c: char| c.is_ascii_alphanumeric() || "-_.@:+/*".contains(c);
-        if !text.chars().all(allowed) {
+        let allowed = |byte: u8| {
+            byte.is_ascii_alphanumeric()
+                || matches!(byte, b'-' | b'_' | b'.' | b'@' | b':' | b'+' | b'/' | b'*')
+        };
+        if !text.bytes().all(allowed) {
             return Err(invalid("only letters, digits and -_.@:+* may stand in a segment"));
         }
         Ok(Self(text.into()))
@@ -62,7 +65,9 @@ impl Address {
 
     /// The first segment: instance name, `shared` or `dns`.
     pub fn scope(&self) -> &str {
-        self.0.split('/').next().unwrap_or_default()
+        // Asked of every resource in many phases: for a few bytes a searcher costs more than it saves.
+        let end = self.0.bytes().position(|byte| byte == b'/').unwrap_or(self.0.len());
+        self.0.get(..end).unwrap_or_default()
     }
 
     /// The same thing in another scope: on another instance.
@@ -83,6 +88,12 @@ impl Address {
     pub fn object_kind(&self) -> Option<&str> {
         let mut parts = self.0.split('/').skip(1);
         if parts.next() == Some("kube") { parts.nth(1) } else { None }
+    }
+}
+
+impl Serialize for Address {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.0)
     }
 }
 
