@@ -118,6 +118,10 @@ fn resolve_at<'a>(
                 return concat(parts, &at, outputs, unknown);
             }
             let resolve_one = |(key, inner): (&String, &Value)| {
+                // Only an object or a list can hold a reference: nothing else needs its place spelt out.
+                if !inner.is_object() && !inner.is_array() {
+                    return (key.clone(), inner.clone());
+                }
                 let path = format!("{at}/{}", key.replace('~', "~0").replace('/', "~1"));
                 (key.clone(), resolve_at(inner, path, outputs, unknown))
             };
