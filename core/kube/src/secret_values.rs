@@ -8,8 +8,6 @@ use serde_json::Value;
 const SHORTEST: usize = 6;
 /// Not even a password is masked that is shorter.
 const SHORTEST_PASSWORD: usize = 4;
-/// A line of a longer value is masked from this length on: the end of a log may begin in the middle of a key.
-const SHORTEST_LINE: usize = 8;
 /// So many letters and digits in a row are a token, wherever they stand.
 const SHORTEST_TOKEN: usize = 20;
 /// A word, a segment of a path or a value of a query is taken for a token from this length on, if it has letters and digits.
@@ -59,7 +57,6 @@ fn add(scrubber: &mut Scrubber, key: &str, value: &Secret) {
     keep(value.expose().trim_ascii(), shortest);
     let Some(text) = value.expose_str().filter(|text| text.len() <= LARGEST) else { return };
     for line in text.lines() {
-        keep(line.trim().as_bytes(), SHORTEST_LINE);
         for word in line.split(|c: char| !c.is_ascii_alphanumeric()) {
             keep(word.as_bytes(), SHORTEST_TOKEN);
         }
@@ -69,6 +66,7 @@ fn add(scrubber: &mut Scrubber, key: &str, value: &Secret) {
             keep(Secret::new(decoded).expose(), SHORTEST_PASSWORD);
         }
     }
+    scrubber.add_lines(text);
 }
 
 /// From which length on a value of this name is masked.

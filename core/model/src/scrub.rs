@@ -1,4 +1,4 @@
-//! Takes secrets out of text from outside: a reply that goes to a plugin, and what is quoted of a cluster.
+//! Takes secrets out of text from outside: a reply that goes to a plugin, and what is quoted of a cluster or a host.
 
 use base64::Engine as _;
 use memchr::memmem;
@@ -13,6 +13,9 @@ const SHORTEST: usize = 4;
 
 /// Fewer characters out of the middle of base64 are met by chance.
 const SHORTEST_MIDDLE: usize = 6;
+
+/// A line of a longer value is masked from this length on: the end of a log may begin in the middle of a key.
+const SHORTEST_LINE: usize = 8;
 
 /// Every spelling of a set of secrets. Wiped when dropped.
 #[derive(Default)]
@@ -51,6 +54,13 @@ impl Scrubber {
             }
         }
         self.0.sort_by_key(|spelling| std::cmp::Reverse(spelling.len()));
+    }
+
+    /// Adds each line of a text, without the space around it: a program may print one alone.
+    pub fn add_lines(&mut self, text: &str) {
+        for line in text.lines().map(str::trim).filter(|line| line.len() >= SHORTEST_LINE) {
+            self.add(line.as_bytes());
+        }
     }
 
     /// The bytes with every spelling replaced. One search for each: an automaton for all of them would keep

@@ -8,7 +8,7 @@ use std::{
 use async_trait::async_trait;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use honey_host_shell::script::{COMMAND, COMMAND_BY_SUDO};
-use honey_model::{Fault, FaultClass, Secret, codes, text::visible};
+use honey_model::{Fault, FaultClass, Secret, codes, scrub::Scrubber, text::visible};
 use honey_ports::{
     CallContext, Event,
     etcd::Snapshot,
@@ -189,17 +189,17 @@ impl SshHost {
         secrets: &[&Secret],
     ) -> Result<ScriptOutput, Fault> {
         let Outcome { answer, tail, lost } = outcome;
-        let tail = without(tail, secrets);
-        if let Some((number, word, text)) = &answer.failed {
-            return Err(fault::step(
-                &self.resolved.shown,
-                &name(*number),
-                word,
-                &without(text.clone(), secrets),
-                &tail,
-            ));
+        if answer.ended && answer.failed.is_none() {
+            return Ok(answer);
         }
-        if answer.ended { Ok(answer) } else { Err(fault::unfinished(&self.resolved.shown, &tail, lost)) }
+        let secrets = scrubber(secrets);
+        let (shown, tail) = (&self.resolved.shown, secrets.text(&tail));
+        Err(match &answer.failed {
+            Some((number, word, text)) => {
+                fault::step(shown, &name(*number), word, &secrets.text(text), &tail)
+            }
+            None => fault::unfinished(shown, &tail, lost),
+        })
     }
 
     fn malformed(&self, what: &str) -> Fault {
@@ -249,23 +249,17 @@ async fn aside<T: Send + 'static>(
     done.map_err(|error| Fault::new(FaultClass::Internal, codes::INTERNAL, error.to_string()))?
 }
 
-/// Takes secrets out of a host's output, in clear and as they were sent.
-fn without(text: String, secrets: &[&Secret]) -> String {
-    let mut text = text;
+/// What takes the files that were sent out of a host's output, whole and line by line.
+fn scrubber(secrets: &[&Secret]) -> Scrubber {
+    let mut scrubber = Scrubber::default();
     for secret in secrets {
-        if let Some(clear) = secret.expose_str().map(str::trim).filter(|clear| clear.len() >= 4) {
-            for line in
-                std::iter::once(clear).chain(clear.lines().map(str::trim).filter(|line| line.len() >= 8))
-            {
-                text = text.replace(line, "****");
-            }
-        }
-        let sent = STANDARD.encode(secret.expose());
-        if sent.len() >= 4 {
-            text = text.replace(&sent, "****");
+        scrubber.add(secret.expose());
+        if let Some(text) = secret.expose_str() {
+            scrubber.add(text.trim().as_bytes());
+            scrubber.add_lines(text);
         }
     }
-    text
+    scrubber
 }
 
 #[async_trait]
@@ -462,5 +456,24 @@ impl Host for SshHost {
 
     fn host_key(&self) -> Option<String> {
         self.host_key.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use base64::{Engine as _, engine::general_purpose::STANDARD};
+    use honey_model::Secret;
+
+    use super::scrubber;
+
+    #[test]
+    fn a_file_that_was_sent_is_masked_whole_by_the_line_and_in_other_spellings() {
+        const FILE: &str = "auth:\n  password: can\"ary\n";
+        let secrets = scrubber(&[&Secret::new(FILE), &Secret::new("k9x2\n")]);
+        let sent = STANDARD.encode(FILE);
+        for said in [FILE.trim(), sent.as_str(), "password: can\"ary", "password: can\\\"ary", "k9x2"] {
+            assert_eq!(secrets.text(&format!("<{said}>")), "<****>", "{said}");
+        }
+        assert_eq!(secrets.text("auth: refused"), "auth: refused");
     }
 }
