@@ -14,7 +14,7 @@ use crate::spec::{KUBE_OBJECT, KubeObject};
 
 /// Where the guard's policy of an instance is recorded.
 pub fn guard_address(instance: &str) -> Address {
-    Address::of(&[instance, "kube", NO_NAMESPACE, "ValidatingAdmissionPolicy", GUARD])
+    Address::of_object(instance, NO_NAMESPACE, "ValidatingAdmissionPolicy", GUARD)
 }
 
 impl Lowering<'_> {
@@ -67,6 +67,6 @@ pub(super) fn guarded(
 
 /// Where the policy is recorded, and its binding.
 pub fn guard_addresses(instance: &str) -> [Address; 2] {
-    let binding = Address::of(&[instance, "kube", NO_NAMESPACE, "ValidatingAdmissionPolicyBinding", GUARD]);
+    let binding = Address::of_object(instance, NO_NAMESPACE, "ValidatingAdmissionPolicyBinding", GUARD);
     [guard_address(instance), binding]
 }

@@ -39,13 +39,13 @@ pub(super) fn programs(desired: &mut Desired, instance: &str, base: &[Address]) 
     }
     let mut programs = Vec::new();
     for (namespace, users) in users {
-        let address = Address::of(&[instance, "kube", &namespace, "ConfigMap", NAME]);
+        let address = Address::of_object(instance, &namespace, "ConfigMap", NAME);
         for user in users {
             if let Some(user) = desired.resources.get_mut(&user) {
                 user.after.push(address.clone());
             }
         }
-        let place = Address::of(&[instance, "kube", NO_NAMESPACE, "Namespace", &namespace]);
+        let place = Address::of_object(instance, NO_NAMESPACE, "Namespace", &namespace);
         let place = Some(place).filter(|place| desired.resources.contains_key(place));
         let program =
             LeaseProgram { kubeconfig: kubeconfig_output(instance), namespace, version: VERSION.to_owned() };

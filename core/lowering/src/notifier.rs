@@ -26,7 +26,7 @@ const USER: u32 = 65534;
 
 /// Where the `CronJob` is recorded, and its Secrets.
 pub fn notifier_addresses(instance: &str) -> [Address; 3] {
-    let at = |(kind, name)| Address::of(&[instance, "kube", NAMESPACE, kind, name]);
+    let at = |(kind, name)| Address::of_object(instance, NAMESPACE, kind, name);
     [("CronJob", NAME), ("Secret", NAME), ("Secret", LOGIN)].map(at)
 }
 

@@ -20,14 +20,14 @@ const NAME: &str = "honey-public";
 
 /// Where the Service is recorded.
 pub(super) fn public_service_address(instance: &str) -> Address {
-    Address::of(&[instance, "kube", NAMESPACE, "Service", NAME])
+    Address::of_object(instance, NAMESPACE, "Service", NAME)
 }
 
 impl Lowering<'_> {
     /// None where nodes are known by their public addresses, or the stack does not ask Traefik who calls.
     pub(super) fn public_service(&mut self) {
         let instance = self.input.instance;
-        let settings = Address::of(&[instance, "kube", NAMESPACE, "HelmChartConfig", TRAEFIK]);
+        let settings = Address::of_object(instance, NAMESPACE, "HelmChartConfig", TRAEFIK);
         let asks =
             self.desired.resources.get(&settings).is_some_and(|one| sees_callers(&one.desired["object"]));
         let is_there = !self.input.config.cluster.k3s.servers.disable.iter().any(|part| part == TRAEFIK);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Diagnostic, Lifecycle, Resource, codes};
+use honey_model::{Address, Diagnostic, Lifecycle, Resource, address::InvalidAddress, codes};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -10,8 +10,12 @@ use serde_json::{Value, json};
 pub const DRIVER: &str = "honey";
 
 pub(super) fn checked_address(segments: &[&str], origin: &str) -> Result<Address, Diagnostic> {
-    Address::new(&segments.join("/"))
-        .map_err(|error| Diagnostic::error(codes::UNUSABLE_OBJECT_NAME, error.to_string()).at(origin))
+    Address::new(&segments.join("/")).map_err(|error| unusable(&error, origin))
+}
+
+/// The finding for a name that can be in no address.
+pub(super) fn unusable(error: &InvalidAddress, origin: &str) -> Diagnostic {
+    Diagnostic::error(codes::UNUSABLE_OBJECT_NAME, error.to_string()).at(origin)
 }
 
 /// A resource with nothing special about it.

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_config::Config;
 use honey_model::{
-    Active, Address, Desired, Lifecycle, Record, RecordedObject, Resource, State, revision::is_job,
+    Active, Address, Desired, Lifecycle, Record, RecordedObject, Resource, State, kube_object,
+    revision::is_job,
 };
 use honey_rules::{
     amount::amount,
@@ -57,10 +58,10 @@ fn holds_data(record: &Record) -> bool {
 fn needs(instance: &str, object: &Value) -> Vec<Address> {
     let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
     let account = pod_of(object).and_then(|pod| pod["serviceAccountName"].as_str());
-    let account = account.map(|name| format!("ServiceAccount/{name}"));
-    let service = object["spec"]["serviceName"].as_str().map(|name| format!("Service/{name}"));
+    let account = account.map(|name| kube_object::source("ServiceAccount", name));
+    let service = object["spec"]["serviceName"].as_str().map(|name| kube_object::source("Service", name));
     let all = used_by_pods(object).into_iter().chain(account).chain(service);
-    all.filter_map(|one| Address::new(&format!("{instance}/kube/{namespace}/{one}")).ok()).collect()
+    all.filter_map(|one| kube_object::source_address(instance, namespace, &one)).collect()
 }
 
 /// Whether a singleton that runs took the place of this one, which has another kind: of the two only one may stay.
@@ -145,7 +146,8 @@ pub fn restored(
         // As its pods were started: what a Secret is made from may have changed, and is not applied now.
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
         let stays = |source: &String| {
-            source.starts_with("Secret/") && !back.contains(&(namespace.to_owned(), source.clone()))
+            kube_object::secret_in(source).is_some()
+                && !back.contains(&(namespace.to_owned(), source.clone()))
         };
         for (_, values) in uses.iter_mut().filter(|(source, _)| stays(source)) {
             *values = Value::Null;
@@ -227,8 +229,8 @@ fn keep_volumes(object: &mut Value, record: Option<&Record>) {
 /// A Secret of the cluster as something that pods are started with.
 fn secret(address: &Address, record: &Record) -> Option<((String, String), Map<String, Value>)> {
     let is_one = record.kind == KUBE_SECRET || is_secret(&record.attributes["object"]);
-    let namespace = address.as_str().split('/').nth(2).filter(|_| is_one)?;
-    Some(((namespace.to_owned(), format!("Secret/{}", address.name())), Map::new()))
+    let place = address.object().filter(|_| is_one)?;
+    Some(((place.namespace.to_owned(), kube_object::secret_source(place.name)), Map::new()))
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_config::schema::{KubeSecret, Stack};
 use honey_model::{
-    Address, Diagnostic, Lifecycle, Record, Resource, codes,
+    Address, Diagnostic, Lifecycle, Record, Resource, codes, kube_object,
     kubernetes::{NO_NAMESPACE, ObjectIdentity, group_of, is_own_group},
     revision::is_job,
     value,
@@ -66,7 +66,7 @@ impl Lowering<'_> {
             |namespace: &str| secrets_phase.max(namespaces.get(namespace).copied()).unwrap_or_default();
         let namespace_before = |name: &str, place: usize| {
             let made = namespaces.get(name).is_some_and(|made| *made <= place);
-            made.then(|| Address::of(&[instance, "kube", NO_NAMESPACE, "Namespace", name]))
+            made.then(|| Address::of_object(instance, NO_NAMESPACE, "Namespace", name))
         };
         let mut sources: uses::Sources = objects.iter().filter_map(uses::source).collect();
         // In which phase each source is made.
@@ -77,7 +77,7 @@ impl Lowering<'_> {
         for (name, secret) in secrets.iter().copied() {
             if let Ok(data) = self.secret_data(secret, "") {
                 let namespace = stack.namespace_of(secret);
-                let source = (namespace.to_owned(), format!("Secret/{name}"));
+                let source = (namespace.to_owned(), kube_object::secret_source(name));
                 made.insert(source.clone(), secrets_at(namespace));
                 sources.insert(source, data.into_iter().collect());
             }
@@ -133,7 +133,7 @@ impl Lowering<'_> {
                 .uses
                 .keys()
                 .filter(first)
-                .filter_map(|source| Address::new(&format!("{instance}/kube/{namespace}/{source}")).ok());
+                .filter_map(|source| kube_object::source_address(instance, namespace, source));
             let first: Vec<Address> = first.chain(namespace_before(namespace, place)).collect();
             wanted.after.extend(first);
             if is_job(&desired.object) && active_only::belongs_to_active(&desired.object) {
@@ -171,17 +171,17 @@ impl Lowering<'_> {
         let namespace = text("/metadata/namespace").unwrap_or(NO_NAMESPACE);
         let name = text("/metadata/name").unwrap_or("?");
         let kind = kind_in_address(object, kinds);
-        match super::checked_address(&[self.input.instance, "kube", namespace, &kind, name], "stack") {
+        match Address::new_object(self.input.instance, namespace, &kind, name) {
             Ok(address) => Some(address),
-            Err(problem) => {
-                self.problems.push(problem);
+            Err(error) => {
+                self.problems.push(super::resource::unusable(&error, "stack"));
                 None
             }
         }
     }
 
     fn secret_address(&self, stack: &Stack, name: &str, secret: &KubeSecret) -> Option<Address> {
-        self.address(&["kube", stack.namespace_of(secret), "Secret", name], "stack.secrets")
+        Address::new_object(self.input.instance, stack.namespace_of(secret), "Secret", name).ok()
     }
 
     /// One Secret of the configuration.

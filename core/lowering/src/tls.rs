@@ -56,7 +56,8 @@ impl Lowering<'_> {
     pub(super) fn certificate_secret(&mut self, stack: &Stack, base: &[Address], before: &[Address]) {
         let Some(tls) = self.input.config.tls.as_ref().filter(|tls| tls.edge_certificate) else { return };
         let origin = "tls.secret";
-        let Some(address) = self.address(&["kube", &stack.namespace, "Secret", &tls.secret], origin) else {
+        let Ok(address) = Address::new_object(self.input.instance, &stack.namespace, "Secret", &tls.secret)
+        else {
             let text = format!("`{}` is no secret's name", tls.secret);
             return self.problem(codes::UNUSABLE_OBJECT_NAME, text, origin);
         };
@@ -87,7 +88,7 @@ impl Lowering<'_> {
         let shown = &object["spec"]["tls"];
         let is_shown = is_it(shown) || shown.as_array().is_some_and(|all| all.iter().any(is_it));
         let is_beside = object["metadata"]["namespace"] == stack.namespace.as_str();
-        let address = self.address(&["kube", &stack.namespace, "Secret", &tls.secret], "tls.secret");
+        let address = Address::new_object(self.input.instance, &stack.namespace, "Secret", &tls.secret).ok();
         address.filter(|_| is_shown && is_beside)
     }
 
@@ -96,8 +97,9 @@ impl Lowering<'_> {
         let (config, instance) = (self.input.config, self.input.instance);
         let (Some(dns), Some(tls), Some(_)) = (&config.dns, &config.tls, self.input.stack) else { return };
         // Else a controller of the stack makes it, and may have to show a page under the names for that.
-        let secret = format!("/Secret/{}", tls.secret);
-        let is_it = |one: &Address| one.scope() == instance && one.as_str().ends_with(&secret);
+        let is_it = |one: &Address| {
+            one.scope() == instance && one.object_kind() == Some("Secret") && one.name() == tls.secret
+        };
         let is_brought = tls.acme.is_some() || self.desired.resources.keys().any(is_it);
         let desired = ServedCertificate {
             machines: self.servers().map(|node| Deferred::output(&self.machine_address(node), "")).collect(),

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use honey_model::{Digest, value::items};
+use honey_model::{Digest, kube_object, value::items};
 use honey_rules::images::CONTAINERS;
 use serde_json::{Map, Value, json};
 
@@ -31,7 +31,7 @@ pub(super) fn source(object: &Value) -> Option<((String, String), Map<String, Va
             values.insert(key.clone(), if value.is_string() { known() } else { value.clone() });
         }
     }
-    Some(((namespace.to_owned(), format!("{kind}/{name}")), values))
+    Some(((namespace.to_owned(), kube_object::source(kind, name)), values))
 }
 
 /// What a workload is started with, as far as the stack brings it; empty for other kinds.
@@ -70,7 +70,7 @@ pub fn keys_named_by_pods(object: &Value) -> BTreeMap<String, BTreeSet<String>> 
     if let Some(pod) = pod_of(object) {
         visit(&needed(pod), &mut |kind, name, key| {
             let keys = key.map(str::to_owned);
-            named.entry(format!("{kind}/{name}")).or_default().extend(keys);
+            named.entry(kube_object::source(kind, name)).or_default().extend(keys);
         });
     }
     named.retain(|_, keys| !keys.is_empty());
@@ -96,7 +96,7 @@ fn needed(value: &Value) -> Value {
 fn used(pod: &Value) -> Used {
     let mut used = Used::new();
     visit(pod, &mut |kind, name, key| {
-        let source = format!("{kind}/{name}");
+        let source = kube_object::source(kind, name);
         match key {
             None => drop(used.insert(source, None)),
             Some(key) => {

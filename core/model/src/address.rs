@@ -13,6 +13,20 @@ use serde::{Deserialize, Serialize, Serializer};
 #[serde(try_from = "String")]
 pub struct Address(Arc<str>);
 
+/// The second segment of the addresses of a cluster's objects: `INSTANCE/kube/NAMESPACE/KIND/NAME`.
+pub const IN_CLUSTER: &str = "kube";
+
+/// What the address of a cluster's object says of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ObjectPlace<'a> {
+    /// Its namespace, or what stands for none.
+    pub namespace: &'a str,
+    /// Its kind; with its group where a stack has several kinds of that name.
+    pub kind: &'a str,
+    /// Its name.
+    pub name: &'a str,
+}
+
 /// Why a text is not an address.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("`{text}` is not an address: {why}")]
@@ -58,6 +72,28 @@ impl Address {
         }
     }
 
+    /// Where an object of an instance's cluster is recorded.
+    ///
+    /// # Errors
+    /// Where a part is empty or has what no address may have.
+    pub fn new_object(
+        instance: &str,
+        namespace: &str,
+        kind: &str,
+        name: &str,
+    ) -> Result<Self, InvalidAddress> {
+        Self::new(&[instance, IN_CLUSTER, namespace, kind, name].join("/"))
+    }
+
+    /// The same for constants and checked names. Panics as [`Self::of`] does.
+    #[track_caller]
+    pub fn of_object(instance: &str, namespace: &str, kind: &str, name: &str) -> Self {
+        match Self::new_object(instance, namespace, kind, name) {
+            Ok(address) => address,
+            Err(error) => panic!("{error}"),
+        }
+    }
+
     /// The whole path.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -84,10 +120,21 @@ impl Address {
         self.0.rsplit('/').next().unwrap_or_default()
     }
 
-    /// The kind of a cluster's object, as in `INSTANCE/kube/NAMESPACE/KIND/NAME`; none for anything else.
+    /// Whether it is that of something in an instance's cluster.
+    pub fn is_in_cluster(&self) -> bool {
+        self.0.split('/').nth(1) == Some(IN_CLUSTER)
+    }
+
+    /// Which object of a cluster it is; none for anything else.
+    pub fn object(&self) -> Option<ObjectPlace<'_>> {
+        let mut parts = self.0.splitn(5, '/').skip(1);
+        parts.next().filter(|segment| *segment == IN_CLUSTER)?;
+        Some(ObjectPlace { namespace: parts.next()?, kind: parts.next()?, name: parts.next()? })
+    }
+
+    /// The kind of a cluster's object; none for anything else.
     pub fn object_kind(&self) -> Option<&str> {
-        let mut parts = self.0.split('/').skip(1);
-        if parts.next() == Some("kube") { parts.nth(1) } else { None }
+        self.object().map(|object| object.kind)
     }
 }
 
@@ -131,7 +178,16 @@ impl From<Address> for String {
 
 #[cfg(test)]
 mod tests {
-    use super::Address;
+    use super::{Address, ObjectPlace};
+
+    #[test]
+    fn the_address_of_an_object_says_what_it_was_made_of() {
+        let address = Address::of_object("north", "shop", "Secret", "app");
+        assert_eq!(address.as_str(), "north/kube/shop/Secret/app");
+        assert_eq!(address.object(), Some(ObjectPlace { namespace: "shop", kind: "Secret", name: "app" }));
+        assert_eq!(Address::of(&["dns", "shop.example", "A", "www", "1"]).object(), None);
+        assert!(Address::new_object("north", "", "Secret", "app").is_err());
+    }
 
     #[test]
     fn accepts_what_honey_names_and_refuses_the_rest() {

@@ -32,11 +32,6 @@ pub(crate) fn rotated(kept: &SecretName) -> Option<&str> {
 /// address without a digest names the secret, and nobody knows which value it had.
 pub(crate) type Applied<'a> = BTreeMap<&'a str, BTreeMap<&'a Address, BTreeSet<&'a str>>>;
 
-/// Whether this is an object of an instance's cluster.
-pub(crate) fn is_in_cluster(address: &Address) -> bool {
-    address.as_str().split('/').nth(1) == Some("kube")
-}
-
 /// Whether this is k3s on a machine, which asks registries with accounts.
 pub(crate) fn is_on_machine(address: &Address) -> bool {
     address.as_str().split('/').nth(1).is_some_and(is_k3s)

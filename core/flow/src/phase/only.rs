@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
 use honey_model::{
-    Active, Address, Desired, Diagnostic, MACHINE, Resource, State, codes, kube_object, value,
+    Active, Address, Desired, Diagnostic, MACHINE, Resource, State, address::IN_CLUSTER, codes, kube_object,
+    value,
 };
 use honey_plan::{Part, Selection};
 use honey_rules::{
@@ -17,7 +18,7 @@ use super::prepare::{self, Wanted};
 use crate::{FlowError, Session, image::stand_in::original, phase::prepared::Prepared};
 
 /// Words for parts of an instance.
-const ALIASES: &[(&str, &str)] = &[("stack", "kube"), ("machines", MACHINE)];
+const ALIASES: &[(&str, &str)] = &[("stack", IN_CLUSTER), ("machines", MACHINE)];
 /// Suggestions in one message.
 const SUGGESTED: usize = 3;
 
@@ -174,8 +175,7 @@ fn refers(resource: &Resource) -> Vec<Address> {
         value::visit_references(value, &mut |reference| all.push(reference.address));
     }
     if let Some(uses) = kube_object::uses_of(&resource.desired) {
-        let folder = resource.address.as_str().rsplitn(3, '/').nth(2).unwrap_or_default();
-        all.extend(uses.keys().filter_map(|source| Address::new(&format!("{folder}/{source}")).ok()));
+        all.extend(uses.keys().filter_map(|source| kube_object::source_beside(&resource.address, source)));
     }
     all
 }

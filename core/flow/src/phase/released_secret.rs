@@ -60,11 +60,7 @@ pub(crate) fn makes(object: &Value, namespace: &str, name: &str) -> bool {
 
 /// Namespace and name of a Secret, by its address.
 fn place(address: &Address) -> Option<(&str, &str)> {
-    let mut parts = address.as_str().split('/').skip(1);
-    match (parts.next()?, parts.next()?, parts.next()?, parts.next()?) {
-        ("kube", namespace, "Secret", name) => Some((namespace, name)),
-        _ => None,
-    }
+    address.object().filter(|object| object.kind == "Secret").map(|object| (object.namespace, object.name))
 }
 
 #[cfg(test)]

@@ -97,7 +97,7 @@ impl SecretUse {
     /// Whether an instance's cluster may have the secret there. Not where the key was applied last without it: the configuration
     /// has it since. What stands there alone is taken for it.
     pub(crate) fn may_have(&self, state: &State, instance: &str, name: &str) -> bool {
-        let address = Address::new(&format!("{instance}/kube/{}/Secret/{}", self.namespace, self.secret));
+        let address = Address::new_object(instance, &self.namespace, "Secret", &self.secret);
         let record = address.ok().and_then(|address| state.resources.get(&address));
         let Some(record) = record.filter(|_| !self.is_alone()) else { return true };
         let mut has_it = false;

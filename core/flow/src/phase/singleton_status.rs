@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use honey_model::{Address, Fault, Record, State, kube_object};
+use honey_model::{
+    Address, Fault, Record, State, address::ObjectPlace, kube_object, kubernetes::DEFAULT_NAMESPACE,
+};
 use honey_ports::{
     CallContext,
     cluster::{Cluster, ObjectName, Readiness},
@@ -226,13 +228,13 @@ pub(crate) fn name_of(object: &Value) -> Option<ObjectName> {
 
 /// Instances on which an object is recorded as a singleton.
 pub(crate) fn instances_of_one<'a>(state: &'a State, object: &Value) -> impl Iterator<Item = &'a str> {
-    let path = name_of(object).map(|name| {
-        let namespace = name.namespace.as_deref().unwrap_or("default");
-        format!("/kube/{namespace}/{}/{}", name.kind, name.name)
-    });
+    let name = name_of(object);
     let is_one = move |(address, record): &(&Address, &Record)| {
-        kube_object::is_singleton(&record.attributes)
-            && address.as_str().strip_prefix(address.scope()) == path.as_deref()
+        let place = name.as_ref().map(|name| {
+            let namespace = name.namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
+            ObjectPlace { namespace, kind: &name.kind, name: &name.name }
+        });
+        kube_object::is_singleton(&record.attributes) && place.is_some() && address.object() == place
     };
     state.resources.iter().filter(is_one).map(|(address, _)| address.scope())
 }

@@ -54,8 +54,8 @@ fn needed(instance: &str, plan: &Plan, state: &State) -> BTreeMap<Address, Objec
     for object in applied.filter(|object| object["spec"]["replicas"] != 0) {
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
         for source in used_by_pods(object) {
-            let Some(name) = source.strip_prefix("Secret/") else { continue };
-            let Ok(address) = Address::new(&format!("{instance}/kube/{namespace}/{source}")) else {
+            let Some(name) = kube_object::secret_in(&source) else { continue };
+            let Ok(address) = Address::new_object(instance, namespace, "Secret", name) else {
                 continue;
             };
             let is_planned = plan.operations.iter().any(|one| one.address == address);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use honey_config::schema::Stack;
 use honey_lowering::{keys_used_by_pods, pod_of};
-use honey_model::kubernetes::is_object_name;
+use honey_model::{kube_object, kubernetes::is_object_name};
 use serde_json::Value;
 
 /// After a word that ends like this comes a host: `--host db`, `PGHOST=db`.
@@ -52,7 +52,7 @@ pub(super) struct Settings(BTreeMap<(String, String), BTreeMap<String, String>>)
 impl Settings {
     pub(super) fn of(stack: &Stack, objects: &[&Value]) -> Self {
         let configured = stack.secrets.iter().map(|(name, secret)| {
-            ((stack.namespace_of(secret).to_owned(), format!("Secret/{name}")), secret.data.clone())
+            ((stack.namespace_of(secret).to_owned(), kube_object::secret_source(name)), secret.data.clone())
         });
         let written = objects.iter().filter_map(|object| {
             let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str);

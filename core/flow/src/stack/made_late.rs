@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 use honey_catalogue::{JOBS, PHASE, RESOURCES, RenderedObject};
 use honey_config::schema::Stack;
 use honey_lowering::used_by_pods;
-use honey_model::kubernetes::{group_of, is_own_group};
+use honey_model::{
+    kube_object,
+    kubernetes::{group_of, is_own_group},
+};
 
 use super::makers::may_make;
 
@@ -59,8 +62,8 @@ fn made(objects: &[RenderedObject], stack: &Stack) -> BTreeSet<(String, String)>
         (namespace(entry), format!("{kind}/{name}"))
     });
     let secrets = stack.secrets.iter();
-    let configured =
-        secrets.map(|(name, secret)| (stack.namespace_of(secret).to_owned(), format!("Secret/{name}")));
+    let configured = secrets
+        .map(|(name, secret)| (stack.namespace_of(secret).to_owned(), kube_object::secret_source(name)));
     written.chain(configured).collect()
 }
 

@@ -3,7 +3,7 @@
 
 use honey_lowering::{keys_used_by_pods, spec::KubeSecret};
 use honey_model::{
-    Address, Desired, Diagnostic, Severity, codes, kube_object, revision::is_job, text::visible,
+    Desired, Diagnostic, Severity, codes, kube_object, revision::is_job, text::visible,
     value::visit_references,
 };
 use honey_plan::{Action, Operation, Schemas};
@@ -97,10 +97,10 @@ pub(super) fn given<'a>(
     }
     let namespace = job["metadata"]["namespace"].as_str().unwrap_or_default();
     for (source, keys) in keys_used_by_pods(job) {
-        let made = Address::new(&format!("{instance}/kube/{namespace}/{source}")).ok();
+        let made = kube_object::source_address(instance, namespace, &source);
         let Some(made) = made.and_then(|address| desired.resources.get(&address)) else {
             // Somebody else makes it, an operator of the database perhaps.
-            if source.starts_with("Secret/") {
+            if kube_object::secret_in(&source).is_some() {
                 endpoints.push(Endpoint::Unknown { place: visible(&source, 200) });
             }
             continue;

@@ -9,7 +9,7 @@ use std::{
 use honey_catalogue::RenderedObject;
 use honey_config::schema::K3s;
 use honey_lowering::{hide, keys_used_by_pods, pod_of};
-use honey_model::{Diagnostic, ImageReference, codes, kubernetes::group_of, revision::is_job};
+use honey_model::{Diagnostic, ImageReference, codes, kube_object, kubernetes::group_of, revision::is_job};
 use honey_reach::path_of;
 use honey_rules::{
     autoscaler,
@@ -137,7 +137,7 @@ fn read(objects: &[RenderedObject], main: &str) -> Proposal {
             proposal.singletons.insert(called);
         }
         for (source, keys) in keys_used_by_pods(&object.object) {
-            if let Some(secret) = source.strip_prefix("Secret/") {
+            if let Some(secret) = kube_object::secret_in(&source) {
                 needed.entry(secret.to_owned()).or_default().insert(namespace);
             }
             let known = read.entry(source).or_default();
@@ -154,7 +154,7 @@ fn read(objects: &[RenderedObject], main: &str) -> Proposal {
     proposal.pull_secrets.retain(|name, _| !is_brought(name));
     let secrets = read
         .into_iter()
-        .filter_map(|(source, keys)| Some((source.strip_prefix("Secret/")?.to_owned(), keys)));
+        .filter_map(|(source, keys)| Some((kube_object::secret_in(&source)?.to_owned(), keys)));
     proposal.secrets = secrets.filter(|(name, _)| !is_brought(name)).collect();
     needed.retain(|name, _| proposal.secrets.contains_key(name) || proposal.pull_secrets.contains_key(name));
     // What names no namespace goes to that of the stack.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use honey_config::{Config, schema::Stack};
 use honey_lowering::{StackObject, keys_named_by_pods, pull_secret_name, used_by_pods};
-use honey_model::{Address, Diagnostic, State, codes, text::visible};
+use honey_model::{Address, Diagnostic, State, codes, kube_object, text::visible};
 use honey_rules::lease;
 use serde_json::Value;
 
@@ -24,13 +24,13 @@ pub(super) fn lost(
     };
     let place = |object: &Value, source: &str| {
         let namespace = text(object, "/metadata/namespace");
-        Address::new(&format!("{instance}/kube/{namespace}/{source}")).ok()
+        kube_object::source_address(instance, &namespace, source)
     };
     let secrets = stack.secrets.iter();
     let of_configuration = secrets
-        .map(|(name, secret)| Address::of(&[instance, "kube", stack.namespace_of(secret), "Secret", name]));
+        .map(|(name, secret)| Address::of_object(instance, stack.namespace_of(secret), "Secret", name));
     let of_manifests = objects.iter().filter_map(|one| {
-        let source = format!("{}/{}", text(&one.object, "/kind"), text(&one.object, "/metadata/name"));
+        let source = kube_object::source(&text(&one.object, "/kind"), &text(&one.object, "/metadata/name"));
         place(&one.object, &source)
     });
     let made: BTreeSet<Address> = of_configuration.chain(of_manifests).collect();
@@ -40,7 +40,7 @@ pub(super) fn lost(
         let namespace = text(user, "/metadata/namespace");
         let is_handed_over = |name: &str| objects.iter().any(|other| makes(&other.object, &namespace, name));
         state.resources.get(address).is_none_or(|record| record.keep || record.adopted)
-            || source.strip_prefix("Secret/").is_some_and(is_handed_over)
+            || kube_object::secret_in(source).is_some_and(is_handed_over)
     };
     let mut found = Vec::new();
     for one in objects {
@@ -66,8 +66,8 @@ fn made_by_itself(config: &Config) -> BTreeSet<String> {
     let signed = config.tls.iter().filter(|tls| tls.edge_certificate).map(|tls| tls.secret.clone());
     let accounts = config.registries.iter().filter(|(_, registry)| registry.account().is_some());
     let names = signed.chain(accounts.map(|(name, _)| pull_secret_name(name)));
-    let program = [format!("ConfigMap/{}", lease::NAME)];
-    names.map(|name| format!("Secret/{name}")).chain(program).collect()
+    let program = [kube_object::source("ConfigMap", lease::NAME)];
+    names.map(|name| kube_object::secret_source(&name)).chain(program).collect()
 }
 
 /// The keys of what the stack makes, by namespace and source (`Secret/app`); none where somebody else fills it.
@@ -104,7 +104,7 @@ fn keys(stack: &Stack, objects: &[StackObject]) -> Keys {
     let configured = stack.secrets.iter().map(|(name, secret)| {
         let credentials = secret.registry.iter().map(|_| ".dockerconfigjson".to_owned());
         let keys = secret.data.keys().cloned().chain(credentials).collect();
-        ((stack.namespace_of(secret).to_owned(), format!("Secret/{name}")), Some(keys))
+        ((stack.namespace_of(secret).to_owned(), kube_object::secret_source(name)), Some(keys))
     });
     let written = objects.iter().filter_map(|one| {
         let text = |pointer: &str| one.object.pointer(pointer).and_then(Value::as_str);

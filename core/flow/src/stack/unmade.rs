@@ -8,7 +8,7 @@ use std::{
 
 use honey_lowering::{kubeconfig_address, pod_of, used_by_pods};
 use honey_model::{
-    Address, Desired, Diagnostic, State, codes, kube_object,
+    Desired, Diagnostic, State, codes, kube_object,
     kubernetes::NO_NAMESPACE,
     text::{listed, visible},
 };
@@ -33,8 +33,8 @@ pub(crate) async fn check(
 ) -> Vec<Diagnostic> {
     let objects: Vec<&Value> = objects::wanted(desired, instance).collect();
     let is_lacking = |namespace: &str, source: &str| {
-        let address = Address::new(&format!("{instance}/kube/{namespace}/{source}"));
-        address.is_ok_and(|address| !desired.resources.contains_key(&address))
+        let address = kube_object::source_address(instance, namespace, source);
+        address.is_some_and(|address| !desired.resources.contains_key(&address))
     };
     let mut missing = missing(&objects, is_lacking);
     missing.extend(namespaces(&objects, is_lacking));
@@ -70,7 +70,7 @@ pub(crate) async fn check(
 
 /// Where the configuration names it: a Secret that an issuer proves names with comes from where that issuer does.
 fn origin<'a>(name: &ObjectName, desired: &'a Desired) -> &'a str {
-    let source = format!("{}/{}", name.kind, name.name);
+    let source = kube_object::source(&name.kind, &name.name);
     let issuer = desired.resources.values().find(|one| {
         let object = kube_object::object_of(&one.desired);
         object["metadata"]["namespace"].as_str() == name.namespace.as_deref()
@@ -119,7 +119,7 @@ fn namespaces(
         let namespace = text("/metadata/namespace");
         if namespace.is_empty()
             || OF_EVERY_CLUSTER.contains(&namespace)
-            || !is_lacking(NO_NAMESPACE, &format!("Namespace/{namespace}"))
+            || !is_lacking(NO_NAMESPACE, &kube_object::source("Namespace", namespace))
             || objects.iter().any(|other| may_make(other, namespace))
         {
             continue;
@@ -168,7 +168,7 @@ fn missing(objects: &[&Value], is_lacking: impl Fn(&str, &str) -> bool) -> BTree
 /// issuer proves names with.
 fn needed(object: &Value) -> BTreeSet<String> {
     let pull = pod_of(object).and_then(|pod| pod["imagePullSecrets"].as_array()).into_iter().flatten();
-    let pull = pull.filter_map(|one| one["name"].as_str()).map(|name| format!("Secret/{name}"));
+    let pull = pull.filter_map(|one| one["name"].as_str()).map(kube_object::secret_source);
     used_by_pods(object).into_iter().chain(pull).chain(proving(object)).collect()
 }
 
@@ -182,7 +182,7 @@ fn proving(object: &Value) -> BTreeSet<String> {
     let vendors = solvers.filter_map(|solver| solver["dns01"].as_object()).flat_map(Map::values);
     let fields = vendors.filter_map(Value::as_object).flatten();
     let references = fields.filter(|(field, _)| field.ends_with("SecretRef"));
-    references.filter_map(|(_, one)| one["name"].as_str()).map(|name| format!("Secret/{name}")).collect()
+    references.filter_map(|(_, one)| one["name"].as_str()).map(kube_object::secret_source).collect()
 }
 
 /// Kubernetes puts the certificate of its API into each namespace; what else a cluster has of its own is in `kube-system`.

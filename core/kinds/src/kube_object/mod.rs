@@ -442,7 +442,7 @@ pub fn applied_by_honey(live: &Value, instance: &str, kubeconfig: &str) -> Optio
     let identity = ObjectIdentity::of(live, &|_, _| Some(true))?;
     let text = |pointer: &str| live.pointer(pointer).and_then(Value::as_str);
     let (kind, name) = (text("/kind")?, text("/metadata/name")?);
-    let address = Address::of(&[instance, "kube", text("/metadata/namespace")?, kind, name]);
+    let address = Address::of_object(instance, text("/metadata/namespace")?, kind, name);
     let attributes = spec::KubeObject {
         kubeconfig: Deferred::Known(kubeconfig.to_owned()),
         object: view::normalised(live.clone()),

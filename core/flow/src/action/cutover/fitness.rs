@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use honey_lowering::{kubeconfig_address, start_fence_address};
 use honey_model::{
-    Address, Diagnostic, Fault, FaultClass, Severity, State, codes, kube_object,
+    Diagnostic, Fault, FaultClass, Severity, State, codes, kube_object,
     text::{listed, visible},
 };
 use honey_ports::{CallContext, host::Facts};
@@ -214,8 +214,11 @@ fn autoscaled<'a>(place: &Capacity, state: &'a State, to: &str) -> Vec<Starting<
     let added = |source: &Value| {
         let twin = place.scalers.iter().find(|scaler| name(scaler) == name(source))?;
         let count = count(source).checked_sub(count(twin)).filter(|count| *count > 0)?;
-        let scaled = text(twin, "/spec/scaleTargetRef/kind") + "/" + &text(twin, "/spec/scaleTargetRef/name");
-        let address = Address::new(&format!("{to}/kube/{}/{scaled}", name(twin).0)).ok()?;
+        let scaled = kube_object::source(
+            &text(twin, "/spec/scaleTargetRef/kind"),
+            &text(twin, "/spec/scaleTargetRef/name"),
+        );
+        let address = kube_object::source_address(to, &name(twin).0, &scaled)?;
         let object = kube_object::object_in(&state.resources.get(&address)?.attributes)?;
         Some(Starting { name: scaled, object, count })
     };

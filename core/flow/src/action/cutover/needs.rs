@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::try_join_all;
 use honey_lowering::{kubeconfig_address, pod_of, used_by_pods};
 use honey_model::{
+    kube_object,
     kubernetes::DEFAULT_NAMESPACE,
     text::{listed, visible},
 };
@@ -54,7 +55,8 @@ fn needed(plan: &CutoverPlan) -> BTreeMap<ObjectName, String> {
     for (one, user) in plan.started() {
         let namespace = one.name.namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
         for source in of_pods(&one.target) {
-            let Some((kind, name)) = source.split_once('/').filter(|(_, name)| !name.is_empty()) else {
+            let Some((kind, name)) = kube_object::source_parts(&source).filter(|(_, name)| !name.is_empty())
+            else {
                 continue;
             };
             if is_of_every_cluster(namespace, name) {
@@ -78,8 +80,8 @@ fn of_pods(object: &Value) -> BTreeSet<String> {
     let account = pod["serviceAccountName"].as_str().filter(|name| *name != "default");
     let volumes = pod["volumes"].as_array().into_iter().flatten();
     let claims = volumes.filter_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str());
-    let claims = claims.map(|name| format!("PersistentVolumeClaim/{name}"));
-    let account = account.map(|name| format!("ServiceAccount/{name}"));
+    let claims = claims.map(|name| kube_object::source("PersistentVolumeClaim", name));
+    let account = account.map(|name| kube_object::source("ServiceAccount", name));
     used_by_pods(object).into_iter().chain(claims).chain(account).collect()
 }
 

@@ -3,7 +3,7 @@
 
 use honey_handoff::{Change, Position, Role};
 use honey_lowering::{guard_address, name_active, spec::RecordSet};
-use honey_model::{Active, Address, Fault, FaultClass, State, codes, kube_object};
+use honey_model::{Active, Address, Fault, FaultClass, State, codes, kube_object, kubernetes::NO_NAMESPACE};
 use honey_rules::{guard::turned, singleton};
 use serde_json::{Value, json};
 
@@ -101,8 +101,8 @@ fn record(state: &mut State, plan: &CutoverPlan, instance: &str) {
     for singleton in &plan.singletons {
         for side in [&plan.from, &plan.to] {
             let replicas = if side == instance { singleton.replicas } else { 0 };
-            let namespace = singleton.name.namespace.as_deref().unwrap_or("_");
-            let address = Address::of(&[side, "kube", namespace, &singleton.name.kind, &singleton.name.name]);
+            let namespace = singleton.name.namespace.as_deref().unwrap_or(NO_NAMESPACE);
+            let address = Address::of_object(side, namespace, &singleton.name.kind, &singleton.name.name);
             if let Some(record) = state.resources.get_mut(&address) {
                 *kube_object::object_mut(&mut record.attributes) =
                     with_replicas(kube_object::object_of(&record.attributes), replicas);

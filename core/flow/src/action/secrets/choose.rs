@@ -14,7 +14,7 @@ use super::{digest, in_cluster};
 use crate::{
     FlowError, Session,
     phase::{
-        kept_secrets::{applied, before_rotation, is_in_cluster, is_on_machine},
+        kept_secrets::{applied, before_rotation, is_on_machine},
         secrets::places_of_all,
     },
 };
@@ -53,14 +53,14 @@ pub(super) fn objects(
 ) -> Result<Vec<Address>, FlowError> {
     let places = applied(state).remove(name.as_str()).unwrap_or_default();
     let (objects, others): (Vec<&Address>, Vec<&Address>) =
-        places.into_keys().partition(|address| is_in_cluster(address) || is_on_machine(address));
+        places.into_keys().partition(|address| address.is_in_cluster() || is_on_machine(address));
     if let Some(other) = others.first() {
         let text = format!("`{other}` was made with `{name}`, and keeps what it was made with");
         return Err(refused(text, "name another secret there; `honey plan` shows what that changes"));
     }
     let own: Vec<Address> =
         objects.into_iter().filter(|address| address.scope() == instance).cloned().collect();
-    if own.iter().any(is_in_cluster) {
+    if own.iter().any(Address::is_in_cluster) {
         return Ok(with_readers(state, own));
     }
     if !own.is_empty() {
@@ -83,10 +83,10 @@ pub(super) fn objects(
 /// which values the pods of a workload were started; its manifest still says what they read.
 fn with_readers(state: &State, mut objects: Vec<Address>) -> Vec<Address> {
     let reads = |address: &Address, object: &Value| {
-        let folder = address.as_str().rsplitn(3, '/').nth(2).unwrap_or_default();
-        let read: Vec<String> =
-            used_by_pods(object).iter().map(|source| format!("{folder}/{source}")).collect();
-        objects.iter().any(|one| read.iter().any(|read| read == one.as_str()))
+        let mut read = used_by_pods(object)
+            .into_iter()
+            .filter_map(|source| kube_object::source_beside(address, &source));
+        read.any(|one| objects.contains(&one))
     };
     let readers: Vec<Address> = state
         .resources

@@ -26,7 +26,7 @@ use honey_model::{Check, Diagnostic, Fault, Held, KnownSecret, Origin, Secret, S
 use crate::{
     FlowError, Session,
     phase::{
-        kept_secrets::{Applied, applied, is_in_cluster, rotated},
+        kept_secrets::{Applied, applied, rotated},
         secrets,
     },
     stack::lacking_secrets,
@@ -150,7 +150,7 @@ async fn held(
 ) -> Result<BTreeMap<String, Held>, Fault> {
     let places = applied.get(name.as_str()).into_iter().flatten();
     let mut digests: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (address, known) in places.filter(|(address, known)| !known.is_empty() && is_in_cluster(address)) {
+    for (address, known) in places.filter(|(address, known)| !known.is_empty() && address.is_in_cluster()) {
         digests.entry(address.scope()).or_default().extend(known);
     }
     if digests.is_empty() {

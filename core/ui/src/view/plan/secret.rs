@@ -18,8 +18,7 @@ pub(super) fn object_kind(operation: &Operation) -> Option<&str> {
         KUBE_OBJECT => {
             let side = |value| kube_object::object_of(value)["kind"].as_str();
             let known = operation.desired.as_ref().and_then(side).or(operation.prior.as_ref().and_then(side));
-            // The address ends in kind and name.
-            known.or(operation.address.as_str().rsplit('/').nth(1))
+            known.or(operation.address.object_kind())
         }
         _ => None,
     }
