@@ -20,7 +20,7 @@ const NAMED: usize = 3;
 ///
 /// # Errors
 /// HNY0920 where there is no such revision; HNY0921 where the revision before differs only in secrets whose values are
-/// not kept; HNY0662 where its pods need a Secret that is gone and does not come back; else those of an ordinary plan.
+/// not kept; HNY0659 where its pods need a Secret that is gone and does not come back; else those of an ordinary plan.
 pub async fn plan(
     session: &Session,
     instance: &str,

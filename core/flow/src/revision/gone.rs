@@ -44,7 +44,7 @@ pub(crate) async fn secrets_gone(
         "`honey apply --provider {instance} --only {}` makes them again; then `honey rollback --provider {instance} --to {number}`",
         gone.join(" --only ")
     );
-    Some(Diagnostic::error(codes::SECRET_NOT_AS_THEN, text).with_help(help))
+    Some(Diagnostic::error(codes::SECRET_GONE, text).with_help(help))
 }
 
 /// The recorded Secrets that the plan leaves alone, and without which the pods of what it applies do not start.

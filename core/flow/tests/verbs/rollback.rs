@@ -368,7 +368,7 @@ async fn a_rollback_whose_pods_need_a_secret_that_is_gone_is_refused_with_a_step
     shop.cluster("north").delete(&context(&["north", "stack"]), &named("Secret", "app")).await.unwrap();
     let refused = roll_back(shop, None).await.unwrap_err();
     let FlowError::Diagnostics(findings) = &refused else { panic!("{refused:?}") };
-    assert_eq!(findings[0].code, "HNY0662");
+    assert_eq!(findings[0].code, "HNY0659");
     let help = findings[0].help.as_deref().unwrap_or_default();
     assert!(help.contains(&format!("`honey apply --provider north --only {SECRET}`")), "{help}");
     assert_eq!(image(shop), "registry.example/shop:2");
