@@ -33,7 +33,7 @@ pub async fn plan(
         let name = RevisionName { instance: instance.to_owned(), number };
         let (planned, _) = restore(session, instance, &name, options.clone()).await?;
         if !planned.plan.is_empty() {
-            return Box::pin(startable(session, instance, number, planned)).await;
+            return Ok(planned);
         }
     }
     let number = match to {
@@ -45,28 +45,15 @@ pub async fn plan(
     if to.is_none() && planned.plan.is_empty() && !left.is_empty() {
         return Err(nothing_comes_back(session, instance, number, &left).await?);
     }
-    Box::pin(startable(session, instance, number, planned)).await
-}
-
-/// The plan, unless it starts pods that would wait for a Secret in vain.
-async fn startable(
-    session: &Session,
-    instance: &str,
-    number: u64,
-    planned: Planned,
-) -> Result<Planned, FlowError> {
-    let gone = revision::secrets_gone(session, instance, number, &planned.plan, &planned.state).await;
-    match gone {
-        Some(finding) => Err(FlowError::refused(finding)),
-        None => Ok(planned),
-    }
+    Ok(planned)
 }
 
 /// Plans that an instance runs a revision, its own or the one that the active instance runs. Beside it Secrets that stay
 /// as they are, though the revision had others. Changes nothing.
 ///
 /// # Errors
-/// HNY0920 where there is no such revision; else those of an ordinary plan.
+/// HNY0920 where there is no such revision; HNY0659 where its pods need a Secret that is gone and does not come back; else
+/// those of an ordinary plan.
 pub async fn restore(
     session: &Session,
     instance: &str,
@@ -75,6 +62,10 @@ pub async fn restore(
 ) -> Result<(Planned, Vec<Address>), FlowError> {
     let options = PlanOptions { revision: Some(name.clone()), ..options };
     let mut planned = make(session, instance, &options).await?;
+    let gone = Box::pin(revision::secrets_gone(session, instance, name, &planned.plan, &planned.state)).await;
+    if let Some(finding) = gone {
+        return Err(FlowError::refused(finding));
+    }
     let mut revision = revision::one(session, &name.instance, name.number).await?;
     revision.stack = revision::on(session, revision.stack, &name.instance, instance).await?;
     let now = revision::current(session, &planned.state, instance).await?;

@@ -1,10 +1,11 @@
 //! Secrets that were deleted from the cluster and that a rollback does not make again: honey has today's configuration of them
-//! alone, and a rollback applies nothing of that. Pods that need one would never start.
+//! alone, and a rollback applies nothing of that. Nor does a standby that follows one. Pods that need one
+//! would never start.
 
 use std::collections::BTreeMap;
 
 use honey_lowering::{kubeconfig_address, used_by_pods};
-use honey_model::{Address, Diagnostic, State, codes, kube_object, text::listed};
+use honey_model::{Address, Diagnostic, State, codes, kube_object, revision::RevisionName, text::listed};
 use honey_plan::Plan;
 use honey_ports::cluster::ObjectName;
 
@@ -17,7 +18,7 @@ const NAMED: usize = 3;
 pub(crate) async fn secrets_gone(
     session: &Session,
     instance: &str,
-    number: u64,
+    revision: &RevisionName,
     plan: &Plan,
     state: &State,
 ) -> Option<Diagnostic> {
@@ -36,12 +37,17 @@ pub(crate) async fn secrets_gone(
     if gone.is_empty() {
         return None;
     }
+    let RevisionName { instance: of, number } = revision;
+    let (whose, again) = match of == instance {
+        true => (String::new(), format!("`honey rollback --provider {instance} --to {number}`")),
+        false => (format!(" of `{of}`"), format!("`honey sync --to {instance}`")),
+    };
     let text = format!(
-        "pods of revision {number} need secrets that are gone from the cluster: {}",
+        "pods of revision {number}{whose} need secrets that are gone from the cluster: {}",
         listed(&gone, NAMED)
     );
     let help = format!(
-        "`honey apply --provider {instance} --only {}` makes them again; then `honey rollback --provider {instance} --to {number}`",
+        "`honey apply --provider {instance} --only {}` makes them again; then {again}",
         gone.join(" --only ")
     );
     Some(Diagnostic::error(codes::SECRET_GONE, text).with_help(help))

@@ -512,6 +512,34 @@ async fn a_standby_follows_a_rollback_of_the_active_instance() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_standby_does_not_follow_where_its_pods_need_a_secret_that_is_gone() {
+    let shop = shop().await;
+    let mut state = shop.world.store.state();
+    let object = &mut state.resources.get_mut(&api()).unwrap().attributes["object"];
+    object["spec"]["template"]["spec"]["containers"][0]["envFrom"] =
+        json!([{ "secretRef": { "name": "app" } }]);
+    // It is recorded, and the cluster does not have it.
+    let attributes = json!({ "kubeconfig": kubeconfig_secret("south"), "namespace": "shop", "name": "app",
+        "type": "Opaque", "labels": {}, "data": {} });
+    let found = Found::new("v1/Secret/shop/app", attributes, json!({}), Ownership::Ours);
+    let secret = Record::of_found("kube-secret", "honey", &found, Vec::new());
+    state.resources.insert(Address::of_object("south", "shop", "Secret", "app"), secret);
+    shop.world.store.set_state(state);
+    deployed(&shop, "registry.example/shop:3").await;
+    let session = process(&shop.world, &shop.config);
+    let revision = RevisionName { instance: "north".to_owned(), number: 3 };
+    let restored = Box::pin(rollback::restore(&session, "south", &revision, PlanOptions::default())).await;
+    let Err(FlowError::Diagnostics(findings)) = restored else { panic!("it is refused") };
+    assert_eq!(findings[0].code, "HNY0659");
+    let help = findings[0].help.as_deref().unwrap_or_default();
+    for step in
+        ["`honey apply --provider south --only south/kube/shop/Secret/app`", "`honey sync --to south`"]
+    {
+        assert!(help.contains(step), "{help}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_standby_that_follows_asks_for_leases_by_its_own_name() {
     let mut shop = shop().await;
     shop.config.dns.as_mut().unwrap().start_fence = Some(true);
