@@ -12,7 +12,8 @@ use crate::{
     access::{Access, Call},
     apply::show,
     discovery::{Discovery, segment},
-    masking::Masking,
+    fault::Cause,
+    masking::{Masking, Purpose},
     ready::{self, Surroundings},
 };
 
@@ -42,9 +43,10 @@ impl KubeCluster {
         &self,
         context: &CallContext,
         object: &Value,
+        purpose: Purpose,
         say: impl Fn(&Value) -> String + Send + Sync,
     ) -> String {
-        self.masking.quote(&self.access, context, object, say).await
+        self.masking.quote(&self.access, context, object, purpose, say).await
     }
 
     pub(crate) async fn read(
@@ -67,29 +69,37 @@ impl KubeCluster {
         name: &ObjectName,
     ) -> Result<Readiness, Fault> {
         let object = self.read(context, name).await?;
-        self.readiness_of(context, object.as_ref()).await
+        let (found, _) = self.readiness_of(context, object.as_ref()).await?;
+        Ok(found)
     }
 
-    /// The same of an object as it was read; none where it is not there.
+    /// The same of an object as it was read; none where it is not there. Beside it the cause that its status tells of.
     pub(crate) async fn readiness_of(
         &self,
         context: &CallContext,
         object: Option<&Value>,
-    ) -> Result<Readiness, Fault> {
+    ) -> Result<(Readiness, Cause), Fault> {
         let Some(object) = object else {
-            return Ok(Readiness::Progressing { message: "it does not exist yet".to_owned() });
+            return Ok((
+                Readiness::Progressing { message: "it does not exist yet".to_owned() },
+                Cause::Other,
+            ));
         };
         let surroundings =
             Surroundings { binds_on_first_use: self.binds_on_first_use(context, object).await? };
         let mut found = ready::readiness(object, surroundings);
+        let purpose =
+            if matches!(found, Readiness::Failed { .. }) { Purpose::Verdict } else { Purpose::Passing };
+        let mut cause = Cause::Other;
         if let Readiness::Progressing { message } | Readiness::Failed { message } = &mut found {
             let say = |object: &Value| match ready::readiness(object, surroundings) {
                 Readiness::Progressing { message } | Readiness::Failed { message } => message,
                 Readiness::Ready => String::new(),
             };
-            *message = self.quote(context, object, say).await;
+            cause = Cause::of(message);
+            *message = self.quote(context, object, purpose, say).await;
         }
-        Ok(found)
+        Ok((found, cause))
     }
 
     /// Whether a claim that is not bound waits for its first pod, by its class.

@@ -9,7 +9,14 @@ use honey_ports::{
 };
 use serde_json::Value;
 
-use crate::{access::Call, cluster::KubeCluster, discovery::segment, masking, ready, rollout, workload};
+use crate::{
+    access::Call,
+    cluster::KubeCluster,
+    discovery::segment,
+    fault::Cause,
+    masking::{Mask, Purpose, namespace_of},
+    ready, rollout, workload,
+};
 
 /// Lines of a log that are shown.
 const LOG_LINES: usize = 12;
@@ -25,6 +32,7 @@ const KUBELET_REASONS: [&str; 2] = ["CrashLoopBackOff", "CreateContainerConfigEr
 /// Something that keeps a workload's pods from running.
 pub(crate) struct Trouble {
     pub(crate) text: String,
+    pub(crate) cause: Cause,
     /// `ImagePullBackOff` …; empty where no container waits.
     pub(crate) reason: String,
     /// How long there has been the pod.
@@ -72,10 +80,12 @@ pub(crate) async fn trouble(
             continue;
         }
         let may_quote = is_placed && !KUBELET_REASONS.contains(&reason.as_str());
-        let why = if may_quote { cluster.quote(context, pod, why_stuck).await } else { why };
+        let cause = Cause::of(&why);
+        let purpose = if hopeless { Purpose::Verdict } else { Purpose::Passing };
+        let why = if may_quote { cluster.quote(context, pod, purpose, why_stuck).await } else { why };
         let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
         let (text, age) = (format!("pod {pod_name}: {why}"), ready::age(pod, now));
-        return Some(Trouble { text, reason, age, hopeless, restarts, is_placed });
+        return Some(Trouble { text, cause, reason, age, hopeless, restarts, is_placed });
     }
     None
 }
@@ -100,7 +110,7 @@ pub(crate) async fn judged(
     for pod in pods(cluster, context, name).await {
         if ready::stalled(&pod, now).is_some() && !rollout::is_outdated(cluster, context, name, &pod).await {
             let say = |pod: &Value| ready::stalled(pod, now).unwrap_or_default();
-            let why = cluster.quote(context, &pod, say).await;
+            let why = cluster.quote(context, &pod, Purpose::Verdict, say).await;
             let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
             return Readiness::Failed { message: format!("pod {pod_name}: {why}") };
         }
@@ -108,9 +118,13 @@ pub(crate) async fn judged(
     found
 }
 
-/// Everything that helps, as further sentences; empty when nothing is known.
-pub(crate) async fn explain(cluster: &KubeCluster, context: &CallContext, name: &ObjectName) -> String {
-    let mut text = String::new();
+/// Everything that helps, as further sentences; empty when nothing is known. Beside them the cause that they tell of.
+pub(crate) async fn explain(
+    cluster: &KubeCluster,
+    context: &CallContext,
+    name: &ObjectName,
+) -> (String, Cause) {
+    let (mut text, mut cause) = (String::new(), Cause::Other);
     let pods = pods(cluster, context, name).await;
     let worst = pods.iter().max_by_key(|pod| {
         let failed = pod["status"]["phase"] == "Failed";
@@ -133,17 +147,27 @@ pub(crate) async fn explain(cluster: &KubeCluster, context: &CallContext, name: 
     }
     if let Some(nodes) = full_nodes(cluster, context, &pods).await {
         text.push_str(&format!("; the disk of {nodes} is full (DiskPressure)"));
+        cause = Cause::DiskFull;
     }
-    if let Some(event) = newest_warning(cluster, context, name, &pods).await {
-        text.push_str(&format!("; last event: {event}"));
+    // Both are read first, so that one listing of Secrets masks them.
+    let event = newest_warning(cluster, context, name, &pods).await;
+    let log = match worst {
+        Some(pod) => log_tail(cluster, context, pod).await.map(|log| (pod, log)),
+        None => None,
+    };
+    let quoted = log.as_ref().map(|(pod, _)| *pod).or(event.as_ref());
+    let Some(namespace) = quoted.and_then(namespace_of) else { return (text, cause) };
+    let mask = Mask::of(&cluster.access, context, namespace).await;
+    if let Some(event) = &event {
+        cause = cause.or(Cause::of(&event_text(event)));
+        text.push_str(&format!("; last event: {}", event_text(&mask.object(event))));
     }
-    if let Some(pod) = worst
-        && let Some(log) = log_tail(cluster, context, pod).await
-    {
+    if let Some((pod, log)) = &log {
+        cause = cause.or(Cause::of(log));
         let pod_name = visible(pod["metadata"]["name"].as_str().unwrap_or_default(), 80);
-        text.push_str(&format!("; end of the log of {pod_name}:\n{log}"));
+        text.push_str(&format!("; end of the log of {pod_name}:\n{}", last_lines(&mask.text(log))));
     }
-    text
+    (text, cause)
 }
 
 /// The nodes that take no pods for want of space, where one of these waits for a node. Newer schedulers say only that nodes
@@ -171,7 +195,7 @@ async fn newest_warning(
     context: &CallContext,
     name: &ObjectName,
     pods: &[Value],
-) -> Option<String> {
+) -> Option<Value> {
     let namespace = name.namespace.as_deref()?;
     let path = format!("/api/v1/namespaces/{}/events", segment(namespace));
     let events = workload::list(&cluster.access, context, &path, "").await.ok()?;
@@ -188,7 +212,7 @@ async fn newest_warning(
         .iter()
         .filter(|event| event["type"] == "Warning" && about_us(event))
         .max_by_key(|event| time_of(event))?;
-    Some(cluster.quote(context, newest, event_text).await)
+    Some(newest.clone())
 }
 
 fn event_text(event: &Value) -> String {
@@ -196,7 +220,7 @@ fn event_text(event: &Value) -> String {
     format!("{}: {}", text("reason"), text("message"))
 }
 
-/// The end of what the pod's failing container wrote: masked, then bounded and escaped.
+/// The end of what the pod's failing container wrote, as it is: it may have secrets.
 async fn log_tail(cluster: &KubeCluster, context: &CallContext, pod: &Value) -> Option<String> {
     let metadata = &pod["metadata"];
     let statuses = || {
@@ -216,16 +240,14 @@ async fn log_tail(cluster: &KubeCluster, context: &CallContext, pod: &Value) -> 
         segment(failing["name"].as_str()?),
     );
     let text = cluster.access.text(context, &Call::get("cannot read a log", &path)).await.ok()?;
-    if text.is_empty() {
-        return None;
-    }
-    let text = match masking::secrets_of(&cluster.access, context, metadata["namespace"].as_str()?).await {
-        Ok(secrets) => secrets.text(whole_lines(&text)),
-        Err(_) => masking::WITHHELD.to_owned(),
-    };
-    let lines: Vec<String> = text.lines().map(|line| format!("    {}", visible(line, LINE_LENGTH))).collect();
-    let skip = lines.len().saturating_sub(LOG_LINES);
-    (!lines.is_empty()).then(|| lines[skip..].join("\n"))
+    let whole = whole_lines(&text);
+    (!whole.is_empty()).then(|| whole.to_owned())
+}
+
+/// What is shown of a log that is masked: bounded and escaped.
+fn last_lines(log: &str) -> String {
+    let lines: Vec<String> = log.lines().map(|line| format!("    {}", visible(line, LINE_LENGTH))).collect();
+    lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
 }
 
 /// A log without the line in which the API has cut it: half a secret is not recognised. Of an only line the end is not shown.

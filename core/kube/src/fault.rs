@@ -202,11 +202,32 @@ pub(crate) fn passes(status: &Status) -> bool {
         && passed_on("", status).is_none_or(|fault| fault.class == FaultClass::Transient)
 }
 
-/// An object that did not come up, with all that is known of it. Where that tells of a full disk, the disk is the reason.
-pub(crate) fn not_up(class: FaultClass, code: Code, text: String, help: &str) -> Fault {
-    match DISK_FULL.iter().any(|words| text.contains(words)) {
-        true => Fault::new(class, DISK, text).with_help(DISK_FULL_HELP),
-        false => Fault::new(class, code, text).with_help(help),
+/// Why an object does not come up, as far as that decides the code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The disk of a node is full.
+    DiskFull,
+    /// Anything else, or nothing that is known.
+    Other,
+}
+
+impl Cause {
+    /// By what a cluster says, before that is masked: a secret may be any of its words.
+    pub(crate) fn of(said: &str) -> Self {
+        if DISK_FULL.iter().any(|words| said.contains(words)) { Self::DiskFull } else { Self::Other }
+    }
+
+    /// This one where it is known, else the other.
+    pub(crate) fn or(self, other: Self) -> Self {
+        if self == Self::Other { other } else { self }
+    }
+}
+
+/// An object that did not come up, with all that is known of it. A full disk has its own code and help.
+pub(crate) fn not_up(cause: Cause, class: FaultClass, code: Code, text: String, help: &str) -> Fault {
+    match cause {
+        Cause::DiskFull => Fault::new(class, DISK, text).with_help(DISK_FULL_HELP),
+        Cause::Other => Fault::new(class, code, text).with_help(help),
     }
 }
 
@@ -374,7 +395,7 @@ mod tests {
     use honey_model::FaultClass;
     use serde_json::json;
 
-    use super::{from_kube, not_up, passes};
+    use super::{Cause, from_kube, not_up, passes};
 
     #[test]
     fn what_others_say_through_the_api_has_a_next_step() {
@@ -437,6 +458,7 @@ mod tests {
     fn a_full_disk_is_the_reason_why_pods_do_not_come_up() {
         let code = |why: &str| {
             not_up(
+                Cause::of(why),
                 FaultClass::Conflict,
                 honey_model::Code::read("HNY0610"),
                 format!("api failed: {why}"),

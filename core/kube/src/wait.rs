@@ -12,7 +12,8 @@ use honey_ports::{
 use crate::{
     apply::show,
     cluster::KubeCluster,
-    expired, explain, fault,
+    expired, explain,
+    fault::{self, Cause},
     ready::{self, PATIENCE},
     stateful, watch,
 };
@@ -110,7 +111,7 @@ pub(crate) async fn ready(
         let version = version.map(str::to_owned);
         let state = match read {
             Ok(None) if name.kind == "Job" && name.api_version == "batch/v1" => {
-                Ok(expired::readiness(cluster, context, name).await)
+                Ok((expired::readiness(cluster, context, name).await, Cause::Other))
             }
             Ok(object) => {
                 let verdict =
@@ -118,19 +119,23 @@ pub(crate) async fn ready(
                 let first = first_verdict.get_or_insert_with(|| verdict.cloned());
                 if verdict.is_some() && first.as_ref() == verdict && hoped.elapsed() < PATIENCE {
                     let message = "its rollout took too long, and may go on now".to_owned();
-                    Ok(Readiness::Progressing { message })
+                    Ok((Readiness::Progressing { message }, Cause::Other))
                 } else {
                     cluster.readiness_of(context, object.as_ref()).await
                 }
             }
             Err(fault) => Err(fault),
         };
-        let message = match state {
-            Ok(Readiness::Ready) => return Ok(()),
-            Ok(Readiness::Failed { message }) => return Err(failed(cluster, context, name, &message).await),
-            Ok(Readiness::Progressing { message }) => message,
+        let (message, cause) = match state {
+            Ok((Readiness::Ready, _)) => return Ok(()),
+            Ok((Readiness::Failed { message }, cause)) => {
+                return Err(failed(cluster, context, name, &message, cause).await);
+            }
+            Ok((Readiness::Progressing { message }, cause)) => (message, cause),
             // The API may restart while we wait; a wrong request stays wrong.
-            Err(fault) if fault.class.retriable() && started.elapsed() < limit => fault.to_string(),
+            Err(fault) if fault.class.retriable() && started.elapsed() < limit => {
+                (fault.to_string(), Cause::Other)
+            }
             Err(fault) => return Err(fault),
         };
         let pods = explain::pods(cluster, context, name).await;
@@ -149,17 +154,17 @@ pub(crate) async fn ready(
                 false => stuck.patience,
             };
             if stuck.since.elapsed() >= patience {
-                return Err(failed(cluster, context, name, &found.text).await);
+                return Err(failed(cluster, context, name, &found.text, found.cause).await);
             }
             hoped = Instant::now();
         } else {
             stuck = None;
         }
         if started.elapsed() >= limit {
-            let why = explain::explain(cluster, context, name).await;
+            let (why, found) = explain::explain(cluster, context, name).await;
             let text = format!("{} is not ready after {} s: {message}{why}", show(name), limit.as_secs());
             let help = "fix what is named here and run again: what is done stays done";
-            return Err(fault::not_up(FaultClass::Timeout, fault::NOT_READY, text, help));
+            return Err(fault::not_up(cause.or(found), FaultClass::Timeout, fault::NOT_READY, text, help));
         }
         drop(turn);
         let message = format!("{}: {}", show(name), trouble.map_or(message, |found| found.text));
@@ -175,11 +180,17 @@ pub(crate) async fn ready(
     }
 }
 
-async fn failed(cluster: &KubeCluster, context: &CallContext, name: &ObjectName, message: &str) -> Fault {
-    let why = explain::explain(cluster, context, name).await;
+async fn failed(
+    cluster: &KubeCluster,
+    context: &CallContext,
+    name: &ObjectName,
+    message: &str,
+    cause: Cause,
+) -> Fault {
+    let (why, found) = explain::explain(cluster, context, name).await;
     let text = format!("{} failed: {message}{why}", show(name));
     let help = "waiting does not help here; fix what is named and run again";
-    fault::not_up(FaultClass::Conflict, fault::FAILED, text, help)
+    fault::not_up(cause.or(found), FaultClass::Conflict, fault::FAILED, text, help)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use honey_ports::{
 };
 use serde_json::{Value, json};
 
-use crate::support::{Rehearsal, job, object_name, rehearse};
+use crate::support::{Rehearsal, deployment, deployment_name, job, object_name, rehearse};
 
 const PASSWORD: &str = "canary-password";
 const URL: &str = "postgres://shop:canary-password@db/shop";
@@ -115,6 +115,75 @@ async fn a_status_has_no_secret() {
     lab.cluster.patch_status(&lab.context, &name, &patch).await.unwrap();
     let found = lab.cluster.readiness(&lab.context, &name).await.unwrap();
     assert_eq!(found, Readiness::Failed { message: "cannot open ****".into() });
+}
+
+#[tokio::test]
+async fn a_full_disk_is_told_though_its_words_are_masked_or_withheld() {
+    for is_withheld in [false, true] {
+        let lab = rehearse().await;
+        let mut secret = secret();
+        secret["data"]["VOLUME_MODE"] = json!(STANDARD.encode("device"));
+        lab.apply(&secret).await.unwrap();
+        if is_withheld {
+            lab.lab.script_api(refusal("GET", "forbidden".into()));
+        }
+        lab.lab.script_job("migrate", JobFault::Fail { log: "write /data: no space left on device".into() });
+        lab.apply(&job("migrate")).await.unwrap();
+        let fault = lab.wait(&object_name(&job("migrate"))).await.unwrap_err();
+        assert_eq!(fault.code, "HNY0651", "{}", fault.message);
+        assert!(!fault.message.contains("device"), "{}", fault.message);
+    }
+}
+
+/// A Deployment whose status the test writes.
+async fn unattended() -> Rehearsal {
+    let lab = rehearse().await;
+    lab.apply(&secret()).await.unwrap();
+    lab.lab.set_controllers(false);
+    lab.apply(&deployment("api", 3)).await.unwrap();
+    lab
+}
+
+/// What is told of it while it has so many pods, and cannot make more for this reason.
+async fn told(lab: &Rehearsal, pods: u32, why: &str) -> String {
+    let name = deployment_name("api");
+    let failure =
+        json!({"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": why});
+    let status =
+        json!({"observedGeneration": 1, "replicas": pods, "updatedReplicas": pods, "conditions": [failure]});
+    lab.cluster.patch_status(&lab.context, &name, &json!({"status": status})).await.unwrap();
+    match lab.cluster.readiness(&lab.context, &name).await.unwrap() {
+        Readiness::Progressing { message } => message,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn a_message_is_masked_once_and_a_new_one_by_the_secrets_of_now() {
+    let lab = unattended().await;
+    let first = told(&lab, 1, URL).await;
+    assert!(first.contains("FailedCreate: ****"), "{first}");
+    let mut later = secret();
+    later["data"]["TOKEN"] = json!(STANDARD.encode("canary-of-later"));
+    lab.apply(&later).await.unwrap();
+    let new = told(&lab, 1, "bad canary-of-later").await;
+    assert!(new.contains("bad ****"), "{new}");
+    lab.lab.script_api(refusal("GET", "forbidden".into()));
+    let again = told(&lab, 2, URL).await;
+    assert!(again != first && again.contains("FailedCreate: ****"), "nothing is listed for it: {again}");
+}
+
+#[tokio::test]
+async fn a_listing_that_failed_is_not_repeated_at_each_look() {
+    let lab = unattended().await;
+    lab.lab.script_api(ApiFault { times: 1, ..refusal("GET", "forbidden".into()) });
+    let mut all = Vec::new();
+    for _ in 0..20 {
+        all.push(told(&lab, 1, URL).await);
+    }
+    assert!(all[..10].iter().all(|one| one.contains("not shown")), "{all:#?}");
+    assert!(all[19].contains("FailedCreate: ****"), "{all:#?}");
+    assert!(all.iter().all(|one| !one.contains("canary")), "{all:#?}");
 }
 
 #[tokio::test]
