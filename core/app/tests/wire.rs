@@ -2,11 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
-use std::sync::Arc;
+use std::{net::Ipv4Addr, sync::Arc};
 
 use honey_app::{Options, Scope, WireError, wire};
 use honey_config::{LoadOptions, Loaded};
+use honey_lab::kube::{ClusterOptions, SimulatedCluster};
+use honey_model::{Address, Secret, SecretName};
 use honey_ports::store::StateStore;
+use serde_json::json;
 
 const CONFIGURATION: &str = "\
 version = 1
@@ -54,6 +57,22 @@ async fn the_session_writes_through_the_store_that_was_put_around_its_own() {
     let options = Options { wrap_store: Some(Box::new(|_| given)), ..Options::new("me@here") };
     let app = wire(load(folder.path()), Scope::One(Some("main")), options).await.unwrap();
     assert!(Arc::ptr_eq(&app.session.ports.store, &other));
+}
+
+/// No Secret of the cluster has it.
+#[tokio::test]
+async fn a_secret_of_the_project_is_masked_in_what_is_quoted_of_a_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let app = wire(load(folder.path()), Scope::Clusters, Options::new("somebody@here")).await.unwrap();
+    let ports = &app.session.ports;
+    ports.secrets.put(&SecretName::new("sig").unwrap(), &Secret::new("canary")).await.unwrap();
+    let lab = SimulatedCluster::create(&ClusterOptions::default()).unwrap();
+    let at = lab.serve_on((Ipv4Addr::LOCALHOST, 0).into(), &[]).await.unwrap();
+    let kubeconfig = Secret::new(lab.kubeconfig_yaml(&format!("https://{at}")));
+    let cluster = ports.clusters.connect(&kubeconfig).await.unwrap();
+    let context = app.session.reading(&Address::of(&["main", "stack"]));
+    let events = |text: &str| vec![json!({ "metadata": { "namespace": "default" }, "message": text })];
+    assert_eq!(cluster.masked(&context, events("bad sig canary")).await, events("bad sig ****"));
 }
 
 #[tokio::test]
