@@ -239,7 +239,8 @@ pub fn is_left(pod: &Value) -> bool {
     !has_ended(pod)
 }
 
-/// Whether the guard keeps a pod on the API until its kubelet, or somebody who knows, says that it has ended.
+/// Whether the guard keeps a pod on the API until its kubelet, or somebody who knows, says that it has ended. The guard
+/// has the same in CEL; tests/guard.rs holds the two together.
 pub fn is_held(pod: &Value) -> bool {
     (is_marked(pod) || !pod["metadata"]["labels"][LABEL].is_null()) && is_left(pod)
 }

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed step fails the test")]
 
 use honey_lab::kube::{ClusterOptions, SimulatedCluster};
-use honey_rules::guard::objects;
+use honey_rules::{guard::objects, singleton};
 use serde_json::{Value, json};
 
 fn schedule(suspend: bool) -> Value {
@@ -86,6 +86,9 @@ fn with_pod(name: &str, more: &Value) -> SimulatedCluster {
         }
     }
     cluster.write_as("test", &pod).unwrap();
+    if let Some(status) = more.get("status") {
+        cluster.request("PATCH", &format!("{PODS}/{name}/status"), &json!({"status": status})).unwrap();
+    }
     let worker = json!({"kind": "Deployment", "metadata": {"name": "worker", "namespace": "default"}});
     for object in objects([&worker], true) {
         cluster.write_as("honey", &object).unwrap();
@@ -122,6 +125,27 @@ async fn nobody_ends_a_singletons_pod_on_the_api_who_does_not_say_that_it_has_en
     }
     let graceless = with_pod("a", &json!({"metadata": marked, "spec": {"terminationGracePeriodSeconds": 0}}));
     graceless.request("DELETE", &pod, &ways[0].2).expect("as its controller does");
+}
+
+/// The guard says it in CEL, and honey in Rust. They differ in one thing: a pod of which somebody says that it has ended is let
+/// go by the guard, and is still honey's to take away.
+#[tokio::test]
+async fn the_guard_holds_the_pods_that_honey_takes_for_held() {
+    for marks in [
+        json!({"annotations": {"honey.dev/singleton": "true"}}),
+        json!({"annotations": {"honey.dev/singleton": "false"}}),
+        json!({"labels": {"honey.dev/runs-once": "worker"}}),
+        json!({"labels": {"app": "worker"}}),
+    ] {
+        for phase in ["Pending", "Running", "Unknown", "Succeeded", "Failed"] {
+            let cluster = with_pod("a", &json!({"metadata": marks, "status": {"phase": phase}}));
+            let pod =
+                cluster.objects("", "pods").into_iter().find(|pod| pod["metadata"]["name"] == "a").unwrap();
+            assert_eq!(pod["status"]["phase"], phase);
+            let forced = cluster.request("DELETE", &format!("{PODS}/a"), &json!({"gracePeriodSeconds": 0}));
+            assert_eq!(forced.is_err(), singleton::is_held(&pod), "{marks} in {phase}: {forced:?}");
+        }
+    }
 }
 
 #[tokio::test]
