@@ -21,7 +21,7 @@ pub use state::{StateBucket, StateDatabase, StateKeys, StateSettings};
 pub use tls::{Acme, Tls};
 pub use verify::{HttpCheck, TcpCheck, Verify};
 
-/// `honey.toml`.
+/// The configuration of a project: everything that `honey.toml` can say.
 #[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Config {
@@ -202,7 +202,7 @@ pub struct Machine {
     pub arch: Architecture,
 }
 
-/// Processor architecture.
+/// The processor architecture of machines, and of the images that run on them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Architecture {
@@ -236,7 +236,7 @@ impl Machine {
     }
 }
 
-/// k3s release.
+/// Which release of k3s the machines get, where it comes from, and its settings.
 #[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
 pub struct K3s {

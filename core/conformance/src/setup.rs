@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::{collection::Collection, route::Route};
 
-/// Its name.
+/// The name of the file, in a plugin's folder, that holds its [`Setup`].
 pub const FILE: &str = "conformance.toml";
 
 /// Why a file cannot be used.
@@ -27,7 +27,7 @@ pub enum SetupError {
     Wrong(String),
 }
 
-/// The whole file.
+/// What a plugin's `conformance.toml` tells the kit.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case", default)]
 pub struct Setup {
@@ -139,7 +139,7 @@ pub struct ByHand {
 }
 
 impl Setup {
-    /// Reads a file.
+    /// Reads and checks the `conformance.toml` at this path.
     ///
     /// # Errors
     /// When the file cannot be read, or [`Setup::parse`] refuses its text.
@@ -150,7 +150,7 @@ impl Setup {
             .map_err(|error| SetupError::File { path: path.display().to_string(), why: error.to_string() })
     }
 
-    /// Reads a text.
+    /// Reads and checks the text of a `conformance.toml`.
     ///
     /// # Errors
     /// When the text is no such TOML, a kind has two examples, or it names a check or collection that

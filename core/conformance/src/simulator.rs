@@ -19,7 +19,7 @@ pub trait Simulator: Send + Sync {
 /// A vendor that runs. Dropping it ends it.
 #[async_trait]
 pub trait SimulatedVendor: Send + Sync {
-    /// `http://127.0.0.1:port`
+    /// Where the vendor listens, without a path: `http://127.0.0.1:port`.
     fn origin(&self) -> String;
 
     /// What its requests pass first: faults are injected there, and its log has every call.

@@ -10,7 +10,7 @@ pub trait Upstream: Send + Sync {
     /// The name by which rules mean it.
     fn name(&self) -> &str;
 
-    /// Acts and answers.
+    /// Does what the request asks of the vendor, and gives its reply. A refusal is a reply too.
     async fn handle(&self, request: &Request) -> Reply;
 
     /// A refusal in the vendor's own form, without acting; an empty code means the usual one.

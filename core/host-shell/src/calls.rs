@@ -48,7 +48,7 @@ macro_rules! functions {
         }
 
         impl Function {
-            /// Every function.
+            /// Every function that a script may call, in the order of the table.
             pub const ALL: &[Self] = &[$(Self::$function),*];
 
             /// Its name in the shell.

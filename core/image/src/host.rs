@@ -14,7 +14,7 @@ const LONGEST_NAME: usize = 253;
 pub struct Host(String);
 
 impl Host {
-    /// Reads a host.
+    /// Reads the host of a registry: a name or an address, with a port or without.
     ///
     /// # Errors
     /// Where it is none: a scheme, a path, a port out of range.
@@ -59,7 +59,7 @@ impl Host {
         Self(text.to_owned())
     }
 
-    /// As text.
+    /// The host as it stands in an image reference, with its port if it has one.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -39,7 +39,7 @@ pub struct ImageReference {
 }
 
 impl ImageReference {
-    /// Reads a reference.
+    /// Reads an image reference by the OCI grammar. Asks no registry.
     ///
     /// # Errors
     /// Says which rule of the grammar the text breaks.

@@ -33,7 +33,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// At most so many servers are taken from a kubeconfig.
 const MOST_SERVERS: usize = 16;
 
-/// Connects to clusters.
+/// Makes clients for the APIs of real clusters: the port `Clusters` through kube.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct KubeClusters;
 

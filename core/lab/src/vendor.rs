@@ -86,7 +86,7 @@ pub trait Vendor: Send + Sync {
     /// The refusal, as it is sent.
     fn admit(&self, request: &Request) -> Result<(), Reply>;
 
-    /// Acts.
+    /// Does what a request that was let in asks of the vendor, and gives its reply. A refusal is a reply too.
     async fn handle(&self, request: &Request) -> Reply;
 
     /// An error in the vendor's form; an empty code means the usual one.

@@ -114,7 +114,7 @@ pub struct StandbyReadiness {
 }
 
 impl StandbyReadiness {
-    /// By its checks.
+    /// How ready a standby is, by the outcomes of its checks.
     pub fn of(standby: &str, checks: &[Check]) -> Self {
         let broken = in_the_way(checks);
         Self {

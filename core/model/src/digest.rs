@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 pub struct Digest(String);
 
 impl Digest {
-    /// Of raw bytes.
+    /// The digest of these bytes, taken as they are.
     pub fn of_bytes(bytes: &[u8]) -> Self {
         Self(format!("sha256:{}", hex::encode(Sha256::digest(bytes))))
     }

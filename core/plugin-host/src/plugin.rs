@@ -57,7 +57,7 @@ impl Plugin {
         &self.core.effective
     }
 
-    /// Of the artifact.
+    /// The digest of the artifact that the plugin was loaded from.
     pub fn digest(&self) -> &Digest {
         &self.digest
     }

@@ -119,7 +119,7 @@ impl<'p> Session<'p> {
 pub(crate) trait Indices {
     /// The interface.
     type Guest;
-    /// Finds it.
+    /// The interface as this instance of the guest exports it.
     fn guest(&self, store: &mut Store<CallState>, instance: &Instance) -> wasmtime::Result<Self::Guest>;
 }
 

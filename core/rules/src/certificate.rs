@@ -5,7 +5,7 @@ use honey_model::text::{listed, visible};
 use honey_ports::probe::{Certificate, Validity};
 use serde_json::Value;
 
-/// Seconds.
+/// One day in seconds, the unit of a certificate's times.
 pub const DAY: i64 = 86_400;
 /// A certificate that has less than this left, and than a sixth of its lifetime, should have been renewed: that is done
 /// when a third is left.

@@ -64,7 +64,7 @@ impl Session {
     }
 }
 
-/// A bucket.
+/// A bucket as the vendor's API reports it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Bucket {
@@ -256,7 +256,7 @@ impl From<&Cors> for CorsRule {
     }
 }
 
-/// `{"buckets": …}`
+/// The reply that lists buckets: `{"buckets": …}`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Buckets {
     /// The items; the list has no pages.

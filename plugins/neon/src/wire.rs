@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// A project.
+/// A project as the vendor's API reports it: what holds branches, in one region.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Project {
     /// The vendor's id.
@@ -21,7 +21,7 @@ pub struct Project {
     pub pg_version: Option<u32>,
 }
 
-/// `{"project": …}`
+/// The reply with one project: `{"project": …}`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct ProjectReply {
     /// It.
@@ -52,7 +52,7 @@ pub struct Pagination {
     pub next: Option<String>,
 }
 
-/// A branch.
+/// A branch of a project's data, as the vendor's API reports it.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Branch {
     /// `br-…`
@@ -97,7 +97,7 @@ pub struct BranchesReply {
     pub pagination: Option<Pagination>,
 }
 
-/// `{"branch": …}`
+/// The reply with one branch and its annotation: `{"branch": …}`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct BranchReply {
     /// It.
@@ -107,7 +107,7 @@ pub struct BranchReply {
     pub annotation: Value,
 }
 
-/// A compute.
+/// A compute: the PostgreSQL server of a branch, to which clients connect.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Endpoint {
     /// `ep-…`
@@ -146,7 +146,7 @@ pub struct EndpointsReply {
     pub endpoints: Vec<Endpoint>,
 }
 
-/// A role.
+/// A role of PostgreSQL on a branch, without its password.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Role {
     /// Its name.
@@ -160,7 +160,7 @@ pub struct RolesReply {
     pub roles: Vec<Role>,
 }
 
-/// A database.
+/// A database on a branch, with the role that owns it.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Database {
     /// Its name.
@@ -196,7 +196,7 @@ pub struct Operation {
     pub retry_at: Option<String>,
 }
 
-/// `{"operation": …}`
+/// The reply with one operation of the vendor's: `{"operation": …}`.
 #[derive(Clone, Debug, Deserialize)]
 pub struct OperationReply {
     /// It.

@@ -21,17 +21,18 @@ pub use bindings::{
 
 /// Power of a machine.
 pub trait Power: Plugin {
-    /// As the vendor reports it.
+    /// Whether the machine with this id is on, off or between the two, as the vendor reports it. Changes nothing.
     ///
     /// # Errors
     /// A fault of the vendor.
     fn get(&self, ctx: Context, id: &str) -> Result<PowerState, Fault>;
-    /// Returns when the vendor confirms it. Idempotent.
+    /// Switches the machine on or off, and returns when the vendor confirms that state. Idempotent.
     ///
     /// # Errors
     /// A fault of the vendor.
     fn set(&self, ctx: Context, id: &str, on: bool) -> Result<PowerState, Fault>;
-    /// Restarts.
+    /// Has the vendor restart the machine, also one whose system does not answer any more. Returns when the vendor has
+    /// done it; the system may still be starting. Not idempotent: each call is a restart.
     ///
     /// # Errors
     /// A fault of the vendor.
@@ -40,7 +41,8 @@ pub trait Power: Plugin {
 
 /// A fresh operating system on a machine that stays ours.
 pub trait Reinstall: Plugin {
-    /// Destroys its disk.
+    /// Puts a fresh operating system on the machine, and returns when the vendor has done it. `options` are fields of
+    /// the machine's kind, such as its image and ssh key. Not idempotent: each call wipes the disk.
     ///
     /// # Errors
     /// A fault of the vendor.
@@ -70,7 +72,7 @@ impl From<Fault> for SwapError {
 
 /// Address ranges from which the vendor's edge connects.
 pub trait EdgeRanges: Plugin {
-    /// All of them.
+    /// Every IPv4 and IPv6 network from which the vendor's edge connects to origins. Changes nothing.
     ///
     /// # Errors
     /// A fault of the vendor.
@@ -79,7 +81,8 @@ pub trait EdgeRanges: Plugin {
 
 /// Image reference to digest.
 pub trait ImageResolver: Plugin {
-    /// `reference` is `host/owner/name:tag`.
+    /// Asks the registry which digest `reference` (`host/owner/name:tag`) has now, and for which platforms the image
+    /// is. Changes nothing.
     ///
     /// # Errors
     /// A fault of the vendor.

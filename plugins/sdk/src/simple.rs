@@ -19,7 +19,7 @@ pub trait SimpleKind: Sized + 'static {
     /// `ssh-key`
     const NAME: &'static str;
 
-    /// As [`Kind::schema`].
+    /// The kind's fields and how each behaves, as [`Kind::schema`].
     fn schema() -> Schema;
 
     /// As [`Kind::check`].

@@ -14,7 +14,7 @@ use super::{
     typed, wait_whole,
 };
 
-/// See the module.
+/// A server or agent whose machine is switched off for a while, and what was moved off it for that.
 pub struct OffNode {
     desired: spec::K3s,
     host: HostTarget,

@@ -218,7 +218,7 @@ impl K3s {
         spec["ready"].as_bool()
     }
 
-    /// Sets [`Self::entry`].
+    /// Writes into the desired value whether the node initialises its cluster or joins it ([`Self::entry`]).
     pub fn set_entry(spec: &mut Value, entry: PlannedEntry) {
         spec["entry"] = json!(entry);
     }

@@ -47,7 +47,7 @@ pub enum RestartedBy {
     Vendor,
 }
 
-/// How it ended.
+/// What a restart of a node that came to its end has done.
 #[derive(Clone, Debug, Serialize)]
 pub struct Rebooted {
     /// `node-2`.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::{About, Nodes, drain::NodeRun};
 
-/// What was done.
+/// What [`uncordon`] has done to a node, and to the singletons that waited for it.
 #[derive(Clone, Debug, Serialize)]
 pub struct Opened {
     /// `node-2`.

@@ -17,7 +17,7 @@ pub enum Verdict {
     NotChecked,
 }
 
-/// One check.
+/// One check of `honey plugin test`: what it promises, and whether the plugin keeps that.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// Its name.

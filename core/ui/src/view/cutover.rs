@@ -27,7 +27,7 @@ pub enum StepState {
     Undone,
 }
 
-/// One step.
+/// One step of a cutover as it is shown: what it does, how far it is and how long it took.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct StepView {
     /// Its name.
@@ -56,7 +56,7 @@ pub struct NameChange {
     pub after: Vec<String>,
 }
 
-/// A cutover.
+/// A cutover as it is shown, planned or performed: from where to where, its steps and how it ended.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Cutover {
     /// Worth knowing before it begins.

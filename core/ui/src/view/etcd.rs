@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{Role, Theme, table};
 
-/// A snapshot.
+/// One snapshot of etcd, on the server that keeps it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Snapshot {
     /// The server that has it.
@@ -22,7 +22,7 @@ pub struct Snapshot {
     pub age_seconds: i64,
 }
 
-/// All of them.
+/// The snapshots of etcd that the servers of a cluster keep.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Snapshots {
     /// The instance.

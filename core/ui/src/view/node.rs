@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{Role, Theme, table};
 
-/// One server.
+/// One line of `honey node list`: a server or an agent.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Node {
     /// `node-1`; empty for a node that belongs to no machine of ours.
@@ -28,7 +28,7 @@ pub struct Node {
     pub pods: usize,
 }
 
-/// All of them.
+/// What `honey node list` shows of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Nodes {
     /// The instance.

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{Role, Theme, table};
 
-/// One plugin.
+/// A plugin as it is shown: which one it is, and where it comes from.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Plugin {
     /// Its id.

@@ -54,7 +54,7 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// For people.
+    /// The page for a terminal: all checks, and below them the score of each standby.
     pub fn human(&self, theme: &Theme) -> String {
         let mut lines = vec![self.page.human(theme)];
         lines.extend(self.standbys.iter().map(|score| score.human(theme)));

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{alarm::Line, checks::brief};
 use crate::{Role, Theme, table};
 
-/// One machine.
+/// A machine of an instance, with what its cluster says of its node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Machine {
     /// Its name.
@@ -23,7 +23,7 @@ pub struct Machine {
     pub version: String,
 }
 
-/// One workload.
+/// A workload of an instance, with how many of its pods are ready.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Workload {
     /// Its name.
@@ -39,7 +39,7 @@ pub struct Workload {
     pub suspended: Option<bool>,
 }
 
-/// One instance.
+/// An instance in `honey status`: its role, its machines and its workloads.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Instance {
     /// Its name.
@@ -72,7 +72,7 @@ pub struct Name {
     pub instance: Option<String>,
 }
 
-/// Everything.
+/// What `honey status` shows: alarms, instances and public names.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Status {
     /// The project.

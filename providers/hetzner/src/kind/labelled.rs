@@ -23,7 +23,7 @@ pub(crate) trait LabelledKind: Sized + 'static {
     /// Where they are.
     const OBJECTS: Collection;
 
-    /// As [`Kind::schema`].
+    /// The kind's fields and how each behaves, as [`Kind::schema`].
     fn schema() -> Schema;
 
     /// As [`Kind::check`].

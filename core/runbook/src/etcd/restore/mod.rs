@@ -45,7 +45,7 @@ use super::singletons;
 /// How long a server may take until it counts.
 const LIMIT: Duration = Duration::from_mins(10);
 
-/// How it ended.
+/// What a restore of etcd that came to its end has done.
 #[derive(Clone, Debug, Serialize)]
 pub struct Restored {
     /// What was done.
