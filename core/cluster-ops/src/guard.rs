@@ -77,7 +77,7 @@ pub async fn try_to_close(context: &CallContext, cluster: &dyn Cluster, instance
 /// # Errors
 /// Where the cluster does not answer; HNY0880 where the guard refuses for longer than 30 s: the cluster was told that
 /// another instance is the active one.
-pub async fn opened(context: &CallContext, cluster: &dyn Cluster) -> Result<(), Fault> {
+pub async fn wait_until_open(context: &CallContext, cluster: &dyn Cluster) -> Result<(), Fault> {
     if becomes(context, cluster, true).await? {
         return Ok(());
     }

@@ -254,7 +254,7 @@ impl Kind for KubeObject {
             let active = self.connections.store.load().await?.map(|state| state.active).unwrap_or_default();
             epoch::enter(context, cluster.as_ref(), &active, &desired.instance).await?;
             if desired.singleton || singleton::is_single_job(&desired.object) {
-                guard::opened(context, cluster.as_ref()).await?;
+                guard::wait_until_open(context, cluster.as_ref()).await?;
             }
         }
         // What an earlier try of this operation left behind counts too: a Job that failed never runs again.

@@ -2,7 +2,7 @@
 //!
 //! Closed first, then singletons by their own rule, then everything else by
 //! eviction, which disruption budgets may hold up. What cannot be moved is
-//! named; the node stays closed then, and the same command goes on.
+//! named; the node stays cordoned then, and the same command goes on.
 
 use std::time::Duration;
 
@@ -87,7 +87,7 @@ async fn locked(
             procedure::seal(session, work.procedure, instance).await?;
             Ok(drained)
         }
-        // Nothing is half done: what went runs elsewhere, the node is closed.
+        // Nothing is half done: what went runs elsewhere, the node is cordoned.
         Err(fault) if work.at_rest() => {
             let canceled = fault.class == FaultClass::Canceled;
             let command = work.about.command(RunKind::NodeDrain);
@@ -173,7 +173,7 @@ impl<'a> NodeRun<'a> {
     }
 
     /// Whether the node took no new pods before this run.
-    pub(super) fn was_closed(&self) -> bool {
+    pub(super) fn was_cordoned(&self) -> bool {
         self.procedure.note(&NodeStep::Cordon).is_some_and(|note| note["was_closed"] == true)
     }
 

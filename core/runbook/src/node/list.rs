@@ -26,7 +26,8 @@ pub struct Line {
     /// Whether it is Ready; none where nobody could ask.
     pub ready: Option<bool>,
     /// Whether it takes no new pods.
-    pub closed: bool,
+    #[serde(rename = "closed")]
+    pub cordoned: bool,
     /// Whether its etcd member votes; none where it has none or nobody could ask.
     pub voter: Option<bool>,
     /// Its k3s release.
@@ -107,7 +108,7 @@ fn line(object: &Value, pods: &[Value]) -> Line {
         name: String::new(),
         address: text(&object["status"]["addresses"][0]["address"]),
         ready: Some(condition(object, "Ready")),
-        closed: object["spec"]["unschedulable"] == true,
+        cordoned: object["spec"]["unschedulable"] == true,
         voter: etcd.then(|| !denies(object, "EtcdIsVoter")),
         version: text(&object["status"]["nodeInfo"]["kubeletVersion"]),
         pods: here.count(),

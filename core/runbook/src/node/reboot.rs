@@ -1,4 +1,4 @@
-//! `honey node reboot`: drained, restarted, waited for, opened again (runbook 8
+//! `honey node reboot`: drained, restarted, waited for, uncordoned (runbook 8
 //! "A node is unresponsive"). Over ssh where the machine answers, else by the
 //! vendor's power control.
 
@@ -141,7 +141,7 @@ async fn perform(work: &mut NodeRun<'_>, options: Options) -> Result<RestartedBy
     work.procedure.step(NodeStep::AwaitBack, waited).await?;
     let NodeRun { nodes, node, .. } = &mut *work;
     wait_ready(nodes, node, options.back_within).await?;
-    if !work.was_closed()
+    if !work.was_cordoned()
         && let Some(name) = work.node.kubernetes.clone()
     {
         work.nodes.cluster.cordon(&work.nodes.context, &name, false).await?;

@@ -13,10 +13,10 @@ use super::{About, Nodes, drain::NodeRun};
 
 /// What [`uncordon`] has done to a node, and to the singletons that waited for it.
 #[derive(Clone, Debug, Serialize)]
-pub struct Opened {
+pub struct Uncordoned {
     /// `node-2`.
     pub node: String,
-    /// Whether it was closed before.
+    /// Whether it was cordoned before.
     pub changed: bool,
     /// Singletons that came back.
     pub singletons: Vec<String>,
@@ -26,7 +26,7 @@ pub struct Opened {
 ///
 /// # Errors
 /// HNY0913 where there is no such node; where the cluster does not answer.
-pub async fn uncordon(session: &Session, instance: &str, given: &str) -> Result<Opened, FlowError> {
+pub async fn uncordon(session: &Session, instance: &str, given: &str) -> Result<Uncordoned, FlowError> {
     let lock = session.ports.store.lock("node uncordon").await?;
     let result = locked(session, lock.as_ref(), instance, given).await;
     lock.release().await?;
@@ -38,7 +38,7 @@ async fn locked(
     lock: &dyn Lock,
     instance: &str,
     given: &str,
-) -> Result<Opened, FlowError> {
+) -> Result<Uncordoned, FlowError> {
     let nodes = Nodes::read(session, instance).await?;
     let node = nodes.called(given)?;
     let name = node.known()?.to_owned();
@@ -59,10 +59,10 @@ async fn locked(
         singletons = work.frozen().iter().map(honey_cluster_ops::moving::Frozen::display_name).collect();
         let node = work.about.node.clone();
         procedure::seal(session, work.procedure, instance).await?;
-        return Ok(Opened { node, changed, singletons });
+        return Ok(Uncordoned { node, changed, singletons });
     }
     if changed {
         nodes.cluster.cordon(&nodes.context, &name, false).await?;
     }
-    Ok(Opened { node: node.server.name, changed, singletons })
+    Ok(Uncordoned { node: node.server.name, changed, singletons })
 }

@@ -19,7 +19,8 @@ pub struct Node {
     /// Whether it is Ready; none where nobody could ask.
     pub ready: Option<bool>,
     /// Whether it takes no new pods.
-    pub closed: bool,
+    #[serde(rename = "closed")]
+    pub cordoned: bool,
     /// Whether its etcd member votes.
     pub voter: Option<bool>,
     /// Its k3s release.
@@ -53,7 +54,7 @@ impl Nodes {
                 (_, true) => "no node".to_owned(),
                 (Some(ready), _) => {
                     let ready = if ready { "ready" } else { "NOT READY" };
-                    if node.closed { format!("{ready}, closed") } else { ready.to_owned() }
+                    if node.cordoned { format!("{ready}, closed") } else { ready.to_owned() }
                 }
             };
             let etcd = match node.voter {

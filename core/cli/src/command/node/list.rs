@@ -49,7 +49,7 @@ fn line(line: Line) -> Node {
         node: line.node,
         address: line.address,
         ready: line.ready,
-        closed: line.closed,
+        cordoned: line.cordoned,
         voter: line.voter,
         version: line.version,
         pods: line.pods,

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::{
     Session,
     phase::{
-        hearing::{self, Hearing},
+        fence_lookup::{self, Lookup},
         servers::{Server, nodes},
     },
     wrapped::{Wrapper, wrapped},
@@ -62,41 +62,44 @@ pub(super) fn around(
     if name != DRIVER || fences.names.is_empty() {
         return driver;
     }
-    wrapped(HeardFirst { session: session.clone(), driver, fences: fences.clone() })
+    wrapped(LookupFirst { session: session.clone(), driver, fences: fences.clone() })
 }
 
-struct HeardFirst {
+struct LookupFirst {
     session: Session,
     driver: Arc<dyn Driver>,
     fences: Arc<FirstFences>,
 }
 
 #[async_trait]
-impl Wrapper for HeardFirst {
+impl Wrapper for LookupFirst {
     fn inner(&self) -> &dyn Driver {
         self.driver.as_ref()
     }
 
     async fn apply(&self, context: &CallContext, request: ApplyRequest<'_>) -> Result<Applied, Fault> {
         if let Some(name) = self.fences.names.get(&context.address) {
-            self.until_heard(context, name).await?;
+            self.until_answered(context, name).await?;
         }
         self.driver.apply(context, request).await
     }
 }
 
-impl HeardFirst {
-    async fn until_heard(&self, context: &CallContext, name: &str) -> Result<(), Fault> {
+impl LookupFirst {
+    async fn until_answered(&self, context: &CallContext, name: &str) -> Result<(), Fault> {
         let started = Instant::now();
         loop {
-            let (why, help) = match hearing::ask(&self.session, context, &self.fences.machines, name).await {
-                Hearing::Heard => return Ok(()),
-                Hearing::Deaf(why) => (why, format!("{}, after `honey apply --abandon`", hearing::HELP)),
-                Hearing::Unknown(why) => (
-                    format!("no machine can be asked whether its name servers answer: {why}"),
-                    "`honey apply --resume` asks again: ssh has to reach one of them for that".to_owned(),
-                ),
-            };
+            let (why, help) =
+                match fence_lookup::ask(&self.session, context, &self.fences.machines, name).await {
+                    Lookup::Answered => return Ok(()),
+                    Lookup::Unanswered(why) => {
+                        (why, format!("{}, after `honey apply --abandon`", fence_lookup::HELP))
+                    }
+                    Lookup::Unknown(why) => (
+                        format!("no machine can be asked whether its name servers answer: {why}"),
+                        "`honey apply --resume` asks again: ssh has to reach one of them for that".to_owned(),
+                    ),
+                };
             if started.elapsed() >= LIMIT {
                 let text = format!("it is left running as it is, for it might never start again: {why}");
                 return Err(

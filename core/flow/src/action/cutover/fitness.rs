@@ -25,7 +25,7 @@ use crate::{
     FlowError, Session,
     image::resolve::gone,
     phase::{
-        hearing::{self, Hearing},
+        fence_lookup::{self, Lookup},
         servers::nodes,
     },
 };
@@ -63,10 +63,10 @@ struct Capacity {
 /// Asks the target's cluster and machines, and the source's cluster for its autoscalers; registries for images that no
 /// node has. Changes nothing.
 pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan) -> Fitness {
-    let (etcd, clocks, heard, place) = futures::join!(
+    let (etcd, clocks, fence_answers, place) = futures::join!(
         etcd(session, &plan.to),
         clocks(session, &plan.to),
-        Box::pin(heard(session, plan)),
+        Box::pin(fence_answers(session, plan)),
         observe(session, plan)
     );
     let (room, warnings) = match &place {
@@ -74,7 +74,7 @@ pub(super) async fn fitness(session: &Session, state: &State, plan: &CutoverPlan
         Err(fault) => (Judged::Unknown(fault.to_string()), Vec::new()),
     };
     let mut checks = vec![("target's etcd works", etcd), ("target's clocks are right", clocks), (ROOM, room)];
-    checks.extend(heard.map(|found| ("target hears whether it may start", found)));
+    checks.extend(fence_answers.map(|found| ("target hears whether it may start", found)));
     // A failover would only warn, and waits for no registry.
     if let (Ok(place), Source::Answers) = (&place, plan.source) {
         checks
@@ -133,19 +133,19 @@ async fn clocks(session: &Session, to: &str) -> Judged {
 }
 
 /// Whether singletons with a start fence or a lease would get an answer there. Nobody is asked where there are none.
-async fn heard(session: &Session, plan: &CutoverPlan) -> Option<Judged> {
+async fn fence_answers(session: &Session, plan: &CutoverPlan) -> Option<Judged> {
     let name = plan.started().find_map(|(one, _)| asked_name(&one.target))?;
     let machines = match nodes(session, &plan.to).await {
         Ok(machines) => machines,
         Err(error) => return Some(Judged::Unknown(error.to_string())),
     };
     let context = session.reading(&start_fence_address(&plan.to));
-    Some(match hearing::ask(session, &context, &machines, &name).await {
-        Hearing::Heard => Judged::Holds(format!("its name servers answer below `{}`", visible(&name, 253))),
-        Hearing::Deaf(why) => {
-            Judged::Fails(format!("{why}, so singletons would not start; {}", hearing::HELP))
+    Some(match fence_lookup::ask(session, &context, &machines, &name).await {
+        Lookup::Answered => Judged::Holds(format!("its name servers answer below `{}`", visible(&name, 253))),
+        Lookup::Unanswered(why) => {
+            Judged::Fails(format!("{why}, so singletons would not start; {}", fence_lookup::HELP))
         }
-        Hearing::Unknown(why) => Judged::Unknown(why),
+        Lookup::Unknown(why) => Judged::Unknown(why),
     })
 }
 

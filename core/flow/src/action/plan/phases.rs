@@ -10,7 +10,7 @@ use honey_rules::active_only::will_run;
 use crate::{
     FlowError, Session,
     phase::{
-        abandoned, another_vendor, create_first, entry, k3s_changes, k3s_parts,
+        abandoned, another_vendor, bootstrap, create_first, k3s_changes, k3s_parts,
         keep_servers::keep_servers,
         lost_cluster, lost_machine, lost_volumes, nodes,
         observe::{ObservationResult, observe_part},
@@ -217,7 +217,7 @@ impl<'a> Phases<'a> {
         while_off::explain(session, plan, state);
         let is_cluster_gone = lost_cluster::is_gone(instance, desired, &observed.resources, state);
         lost_volumes::explain(session, instance, &mut plan.operations, state, is_cluster_gone).await;
-        entry::decide(session, plan, desired, observed, state).await;
+        bootstrap::decide(session, plan, desired, observed, state).await;
     }
 
     /// Adds the warnings that follow from the operations, and marks those that an abandoned run had begun. That one of

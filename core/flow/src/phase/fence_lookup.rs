@@ -23,47 +23,42 @@ pub(crate) const HELP: &str = "delegate the zone to the vendor under [dns], and 
                                or apply with `start-fence = false` under [dns] and without `[stack.lease]`";
 
 /// What came of asking.
-pub(crate) enum Hearing {
+pub(crate) enum Lookup {
     /// Every machine that could be asked gets an answer.
-    Heard,
+    Answered,
     /// Some get none: which, for people.
-    Deaf(String),
+    Unanswered(String),
     /// No machine could be asked: why.
     Unknown(String),
 }
 
 /// Has all these machines ask at once. Changes nothing.
-pub(crate) async fn ask(
-    session: &Session,
-    context: &CallContext,
-    machines: &[Server],
-    name: &str,
-) -> Hearing {
+pub(crate) async fn ask(session: &Session, context: &CallContext, machines: &[Server], name: &str) -> Lookup {
     let quick = CallContext { deadline: ANSWER_LIMIT, ..context.clone() };
     let mut asked = Vec::new();
     for machine in machines {
-        asked.push(hears(session, &quick, machine, name));
+        asked.push(is_answered_on(session, &quick, machine, name));
     }
     let answers = join_all(asked).await;
-    let (mut is_heard, mut deaf, mut silent) = (false, Vec::new(), "no machine is known".to_owned());
+    let (mut is_answered, mut unanswered, mut silent) = (false, Vec::new(), "no machine is known".to_owned());
     for (machine, answer) in machines.iter().zip(answers) {
         match answer {
-            Ok(true) => is_heard = true,
-            Ok(false) => deaf.push(machine.name.as_str()),
+            Ok(true) => is_answered = true,
+            Ok(false) => unanswered.push(machine.name.as_str()),
             Err(fault) => silent = format!("{}: {fault}", machine.name),
         }
     }
-    if deaf.is_empty() {
-        return if is_heard { Hearing::Heard } else { Hearing::Unknown(silent) };
+    if unanswered.is_empty() {
+        return if is_answered { Lookup::Answered } else { Lookup::Unknown(silent) };
     }
-    Hearing::Deaf(format!(
+    Lookup::Unanswered(format!(
         "no name server of {} answers below `{}`",
-        listed(&deaf, NAMED),
+        listed(&unanswered, NAMED),
         visible(name, 253)
     ))
 }
 
-async fn hears(
+async fn is_answered_on(
     session: &Session,
     context: &CallContext,
     machine: &Server,
