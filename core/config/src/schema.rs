@@ -102,7 +102,7 @@ pub struct Cluster {
     pub agents: u32,
     /// What agents have of their own.
     pub agent: Agent,
-    /// k3s release.
+    /// Which release of k3s the machines get, where it comes from, and its settings.
     pub k3s: K3s,
     /// What every host gets.
     pub host: HostBaseline,
