@@ -1,13 +1,13 @@
 //! Public names of the active instance: each one record set with every
 //! server's address (runbook 4).
 
-use honey_model::Lifecycle;
+use honey_model::{Lifecycle, kube_object};
 use honey_rules::annotations::is_not_waited_for;
 use serde_json::{Value, json};
 
 use super::{Lowering, checked_address, cluster::kubeconfig_address, resource};
 
-use crate::spec::{Deferred, KUBE_OBJECT, RECORD_SET, RecordSet};
+use crate::spec::{Deferred, KUBE_OBJECT, KubeObject, RECORD_SET, RecordSet};
 
 impl Lowering<'_> {
     pub(super) fn dns(&mut self) {
@@ -53,7 +53,7 @@ impl Lowering<'_> {
 
 /// What is waited for has to be ready. What its author does not want waited for has to be applied all the same.
 fn comes_before_names(desired: &Value) -> bool {
-    desired["wait"] == true || is_not_waited_for(&desired["object"])
+    KubeObject::wait_of(desired) || is_not_waited_for(kube_object::object_of(desired))
 }
 
 /// `api` in `example.com` is `api.example.com`; `@` is the zone itself.

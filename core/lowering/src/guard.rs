@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use honey_config::Config;
-use honey_model::{Address, Desired, Resource, kubernetes::NO_NAMESPACE};
+use honey_model::{Address, Desired, Resource, kube_object, kubernetes::NO_NAMESPACE};
 use honey_ports::cluster::GUARD;
 use honey_rules::{guard, singleton::is_single_job};
 use serde_json::Value;
@@ -37,8 +37,8 @@ pub(super) fn guarded(
     open: bool,
     after: &[Address],
 ) -> Vec<Resource> {
-    let singletons = desired.resources.values().filter(|wanted| wanted.desired["singleton"] == true);
-    let singletons: Vec<&Value> = singletons.map(|wanted| &wanted.desired["object"]).collect();
+    let singletons = desired.resources.values().filter(|wanted| kube_object::is_singleton(&wanted.desired));
+    let singletons: Vec<&Value> = singletons.map(|wanted| kube_object::object_of(&wanted.desired)).collect();
     if singletons.is_empty() || !guard::is_known_to(&config.cluster.k3s.version) {
         return Vec::new();
     }
@@ -46,7 +46,9 @@ pub(super) fn guarded(
     let both = guard_addresses(instance).into_iter().zip([policy, binding]);
     for wanted in desired.resources.values_mut() {
         // It knows a Job by its mark: a standby has none that it could name.
-        if wanted.desired["singleton"] == true || is_single_job(&wanted.desired["object"]) {
+        if kube_object::is_singleton(&wanted.desired)
+            || is_single_job(kube_object::object_of(&wanted.desired))
+        {
             wanted.after.extend(guard_addresses(instance));
         }
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use honey_lease::VERSION;
-use honey_model::{Address, Desired, Resource, kubernetes::NO_NAMESPACE};
+use honey_model::{Address, Desired, Resource, kube_object, kubernetes::NO_NAMESPACE};
 use honey_rules::lease::{NAME, is_held, needs_config_map};
 
 use super::{Lowering, cluster::kubeconfig_output, own, start_fence_sets};
@@ -27,7 +27,7 @@ pub(super) fn programs(desired: &mut Desired, instance: &str, base: &[Address]) 
     let sets = start_fence_sets(instance).into_iter().map(|(address, _)| address);
     let sets: Vec<Address> = sets.filter(|address| desired.resources.contains_key(address)).collect();
     for wanted in desired.resources.values_mut() {
-        let object = &wanted.desired["object"];
+        let object = kube_object::object_of(&wanted.desired);
         if is_held(object) {
             // Also in a plan of the stack alone, which leaves the machines out.
             wanted.after.extend_from_slice(&sets);

@@ -1,9 +1,12 @@
 //! What the objects of a phase wait for: those of the phase before. With hundreds in both, each naming each would make plans,
 //! journals and states grow with the square of a stack.
 
-use honey_model::{Address, Desired, Resource};
+use honey_model::{Address, Desired, Resource, kube_object};
 
-use crate::{recorded::is_secret, spec::KUBE_OBJECT};
+use crate::{
+    recorded::is_secret,
+    spec::{KUBE_OBJECT, KubeObject},
+};
 
 /// Up to so many are all named: one that fails then holds up none of its own phase.
 const ALL_NAMED: usize = 32;
@@ -17,14 +20,15 @@ const ALL_NAMED: usize = 32;
 pub(super) fn narrow(desired: &mut Desired, objects: &mut Vec<Address>) {
     let comes_back = |address: &&Address| {
         let one = desired.resources.get(*address);
-        one.is_some_and(|one| one.kind == KUBE_OBJECT && !is_secret(&one.desired["object"]))
+        one.is_some_and(|one| one.kind == KUBE_OBJECT && !is_secret(kube_object::object_of(&one.desired)))
     };
     let last = objects.iter().filter(comes_back).max();
     let Some(last) = last.filter(|_| objects.len() > ALL_NAMED).cloned() else { return };
     let is_plain = |one: &Resource| {
-        let has_pods =
-            ["template", "jobTemplate"].iter().any(|field| !one.desired["object"]["spec"][field].is_null());
-        one.desired["wait"] != true && !has_pods
+        let has_pods = ["template", "jobTemplate"]
+            .iter()
+            .any(|field| !kube_object::object_of(&one.desired)["spec"][field].is_null());
+        !KubeObject::wait_of(&one.desired) && !has_pods
     };
     let may_be = objects.iter().all(|address| desired.resources.get(address).is_some_and(is_plain))
         && !desired.resources.values().any(|one| one.after.contains(&last));

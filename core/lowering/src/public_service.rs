@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Resource};
+use honey_model::{Address, Resource, kube_object};
 use honey_rules::callers::sees_callers;
 use serde_json::{Value, json};
 
@@ -28,8 +28,11 @@ impl Lowering<'_> {
     pub(super) fn public_service(&mut self) {
         let instance = self.input.instance;
         let settings = Address::of_object(instance, NAMESPACE, "HelmChartConfig", TRAEFIK);
-        let asks =
-            self.desired.resources.get(&settings).is_some_and(|one| sees_callers(&one.desired["object"]));
+        let asks = self
+            .desired
+            .resources
+            .get(&settings)
+            .is_some_and(|one| sees_callers(kube_object::object_of(&one.desired)));
         let is_there = !self.input.config.cluster.k3s.servers.disable.iter().any(|part| part == TRAEFIK);
         if !(asks && is_there && self.is_private()) {
             return;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use honey_model::{Address, Record, RecordedObject, RecordedStack, Secret, State, value};
+use honey_model::{Address, Record, RecordedObject, RecordedStack, Secret, State, kube_object, value};
 use honey_rules::{active_only::jobs_done, migration::versions};
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::{
     notifier::notifier_addresses,
     public_service::public_service_address,
     role::as_active,
-    spec::{KUBE_OBJECT, KUBE_SECRET, OF_MANIFESTS},
+    spec::{KUBE_OBJECT, KUBE_SECRET, KubeSecret, OF_MANIFESTS},
 };
 
 /// The stack that was applied last. `key` is for the digests of its secrets.
@@ -26,17 +26,17 @@ pub fn recorded(state: &State, instance: &str, key: &Secret) -> RecordedStack {
     for (address, record) in state.resources.iter().filter(|(address, _)| is_own(address)) {
         match record.kind.as_str() {
             KUBE_SECRET => {
-                let values = digests([&record.attributes["data"]], key);
+                let values = digests([KubeSecret::data_of(&record.attributes)], key);
                 stack.secrets.insert(address.clone(), values);
-                if is_kept(&record.attributes["data"]) {
+                if is_kept(KubeSecret::data_of(&record.attributes)) {
                     let object = record.attributes.clone();
                     stack.kept_secrets.insert(address.clone(), recorded_object(object, record));
                 }
             }
             // It follows from the singletons and from who is active.
             KUBE_OBJECT if guard.contains(address) => {}
-            KUBE_OBJECT if is_secret(&record.attributes["object"]) => {
-                let object = &record.attributes["object"];
+            KUBE_OBJECT if is_secret(kube_object::object_of(&record.attributes)) => {
+                let object = kube_object::object_of(&record.attributes);
                 let values = digests([&object["data"], &object["stringData"]], key);
                 stack.secrets.insert(address.clone(), values);
             }

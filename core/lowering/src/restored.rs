@@ -42,7 +42,7 @@ pub struct Restored {
 /// Whether a rollback changes a recorded resource. Secrets stay as they are, but for those that it brings back, and what a
 /// Job did stays done.
 fn is_open(record: &Record) -> bool {
-    let object = &record.attributes["object"];
+    let object = kube_object::object_of(&record.attributes);
     record.kind == KUBE_OBJECT && !is_job(object) && !is_secret(object)
 }
 
@@ -50,7 +50,7 @@ fn is_open(record: &Record) -> bool {
 fn holds_data(record: &Record) -> bool {
     const KINDS: [&str; 5] =
         ["PersistentVolumeClaim", "PersistentVolume", "StatefulSet", "Namespace", "CustomResourceDefinition"];
-    record.attributes["object"]["kind"].as_str().is_some_and(|kind| KINDS.contains(&kind))
+    kube_object::object_of(&record.attributes)["kind"].as_str().is_some_and(|kind| KINDS.contains(&kind))
 }
 
 /// What the pods of an object are started with, what they run as, and the Service by which those of a `StatefulSet` have their
@@ -66,7 +66,7 @@ fn needs(instance: &str, object: &Value) -> Vec<Address> {
 
 /// Whether a singleton that runs took the place of this one, which has another kind: of the two only one may stay.
 fn took_its_place(record: &Record, of: &StackObject) -> bool {
-    let there = &record.attributes["object"]["metadata"];
+    let there = &kube_object::object_of(&record.attributes)["metadata"];
     let same = |field: &str| there[field] == of.object["metadata"][field];
     of.singleton
         && runs(&of.object)
@@ -96,7 +96,7 @@ pub fn restored(
     };
     let needed = state.resources.iter().filter(stays);
     let needed: BTreeSet<Address> =
-        needed.flat_map(|(_, record)| needs(instance, &record.attributes["object"])).collect();
+        needed.flat_map(|(_, record)| needs(instance, kube_object::object_of(&record.attributes))).collect();
     let (notifier, public_service) = (notifier_addresses(instance), public_service_address(instance));
     let (open, rest): (Vec<_>, Vec<_>) =
         state.resources.iter().filter(|(address, _)| address.scope() == instance).partition(
@@ -207,7 +207,7 @@ fn as_applied(address: &Address, record: &Record) -> Resource {
 fn keep_volumes(object: &mut Value, record: Option<&Record>) {
     const SIZE: &str = "/spec/resources/requests/storage";
     const CLAIMS: &str = "/spec/volumeClaimTemplates";
-    let Some(now) = record.map(|record| &record.attributes["object"]) else { return };
+    let Some(now) = record.map(|record| kube_object::object_of(&record.attributes)) else { return };
     if object["kind"] == "PersistentVolumeClaim"
         && let (Some(then), Some(now)) = (object.pointer_mut(SIZE), now.pointer(SIZE))
         && amount(then) < amount(now)
@@ -228,7 +228,7 @@ fn keep_volumes(object: &mut Value, record: Option<&Record>) {
 
 /// A Secret of the cluster as something that pods are started with.
 fn secret(address: &Address, record: &Record) -> Option<((String, String), Map<String, Value>)> {
-    let is_one = record.kind == KUBE_SECRET || is_secret(&record.attributes["object"]);
+    let is_one = record.kind == KUBE_SECRET || is_secret(kube_object::object_of(&record.attributes));
     let place = address.object().filter(|_| is_one)?;
     Some(((place.namespace.to_owned(), kube_object::secret_source(place.name)), Map::new()))
 }

@@ -1,6 +1,6 @@
 //! What records say of singletons: on the active instance how they are wanted, on every other one that they rest. Pure.
 
-use honey_model::{Active, Address, Record, State};
+use honey_model::{Active, Address, Record, State, kube_object};
 use honey_rules::singleton;
 use serde_json::Value;
 
@@ -10,13 +10,13 @@ pub fn name_active(state: &mut State, active: Active) {
     if let Active::Instance { name, .. } = &active {
         let before: &State = state;
         let own = before.resources.iter().filter(|(address, record)| {
-            address.scope() == name.as_str() && record.attributes["singleton"] == true
+            address.scope() == name.as_str() && kube_object::is_singleton(&record.attributes)
         });
         let wanted: Vec<(Address, Value)> =
             own.map(|(address, record)| (address.clone(), as_active(address, record, before))).collect();
         for (address, object) in wanted {
             if let Some(record) = state.resources.get_mut(&address) {
-                record.attributes["object"] = object;
+                *kube_object::object_mut(&mut record.attributes) = object;
             }
         }
     }
@@ -25,18 +25,18 @@ pub fn name_active(state: &mut State, active: Active) {
 
 /// The object as the active instance runs it: a standby has its singletons at rest.
 pub(crate) fn as_active(address: &Address, record: &Record, state: &State) -> Value {
-    let object = record.attributes["object"].clone();
+    let object = kube_object::object_of(&record.attributes).clone();
     // Until the target of a cutover is active, all is recorded as it was before.
     let leader = match &state.active {
         Active::Instance { name, .. } | Active::Moving { from: name, .. } => Some(name.as_str()),
         Active::Nobody | Active::Elsewhere => None,
     };
-    if record.attributes["singleton"] != true || leader == Some(address.scope()) {
+    if !kube_object::is_singleton(&record.attributes) || leader == Some(address.scope()) {
         return object;
     }
     let twin = leader.and_then(|leader| address.within(leader).ok());
     match twin.and_then(|twin| state.resources.get(&twin)) {
-        Some(twin) => singleton::as_wanted(object, &twin.attributes["object"]),
+        Some(twin) => singleton::as_wanted(object, kube_object::object_of(&twin.attributes)),
         None => {
             let mut object = object;
             singleton::start(&mut object, 1);

@@ -278,7 +278,7 @@ pub(super) fn is_autoscaled(object: &Value, autoscalers: &[Value]) -> bool {
 pub fn stays(record: &Record) -> bool {
     let applied = &record.attributes;
     match record.kind.as_str() {
-        KUBE_OBJECT => lifecycle(&applied["object"], applied["singleton"] == true).keep,
+        KUBE_OBJECT => lifecycle(kube_object::object_of(applied), kube_object::is_singleton(applied)).keep,
         KUBE_SECRET => lifecycle(&json!({ "metadata": applied }), false).keep,
         _ => false,
     }

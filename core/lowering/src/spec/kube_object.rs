@@ -30,6 +30,14 @@ pub struct KubeObject {
     pub uses: BTreeMap<String, Value>,
 }
 
+/// Single fields of its JSON that only lowering reads.
+impl KubeObject {
+    /// [`Self::wait`]; false where it is left out.
+    pub(crate) fn wait_of(spec: &Value) -> bool {
+        spec["wait"] == true
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use honey_model::kube_object::{
@@ -56,6 +64,8 @@ mod tests {
         assert_eq!((object_in(&spec), spec.pointer(OBJECT_PATH)), (Some(&object), Some(&object)));
         assert!(is_singleton(&spec) && uses_of(&spec).unwrap().contains_key("Secret/app"));
         assert_eq!(spec.pointer(USES_PATH), Some(&json!(typed.uses)));
+        assert!(!KubeObject::wait_of(&spec));
+        assert!(KubeObject::wait_of(&json!(KubeObject { wait: true, ..typed.clone() })));
         *object_mut(&mut spec) = json!({});
         assert_eq!(spec, json!(KubeObject { object: json!({}), ..typed.clone() }));
         assert_eq!(singleton_of(&json!(KubeObject { singleton: false, ..typed })), Some(false));
