@@ -232,13 +232,15 @@ fn backend(servers: &[(&Resource, &Found)], state: &State) -> Option<Diagnostic>
 mod tests {
     use std::collections::BTreeSet;
 
+    use honey_config::schema::K3sServers;
+    use honey_lowering::spec::{K3s, K3sSettings};
     use honey_model::{
         Address, Desired, Found, Lifecycle, Observation, Observed, Ownership, Record, Resource, State,
     };
     use honey_plan::{Part, Selection};
     use serde_json::{Value, json};
 
-    use super::{refuse, refuse_agent_first, without_network};
+    use super::{backend_of, encrypted, refuse, refuse_agent_first, without_network};
 
     fn server(address: &Address, wanted: &Value) -> Resource {
         Resource {
@@ -274,6 +276,23 @@ mod tests {
         }
         let found = refuse("a", &desired, &observed, &state, is_switched);
         found.into_iter().map(|one| one.summary + "; " + &one.help.unwrap_or_default()).collect()
+    }
+
+    /// They are read by their keys: the type would take a default for what an earlier release did not record.
+    #[test]
+    fn settings_are_read_as_their_type_writes_them() {
+        let written = |private_network: bool, server: K3sServers| {
+            let mut spec = json!({});
+            *K3s::settings_mut(&mut spec) = json!(K3sSettings { private_network, server: Some(server) });
+            spec
+        };
+        let usual = written(true, K3sServers::default());
+        assert_eq!((encrypted(&usual), backend_of(&usual)), (Some(true), Some("vxlan")));
+        let flannel_backend = Some("host-gw".to_owned());
+        let other = K3sServers { flannel_backend, secrets_encryption: false, ..K3sServers::default() };
+        let other = written(false, other);
+        assert_eq!((encrypted(&other), backend_of(&other)), (Some(false), Some("host-gw")));
+        assert_eq!((encrypted(&json!({})), backend_of(&json!({}))), (None, None));
     }
 
     #[test]
