@@ -32,7 +32,6 @@ fn kept(digest: &str) -> String {
 /// The registry is open to its account and has these tags behind those that are not honey's.
 fn has_tags(host: &MockHost, tags: &[String]) {
     host.secret("password", "canary");
-    host.expect("GET", "/v2/").reply(200, json!({}));
     host.expect("GET", "/v2/admin/api/tags/list?n=100&last=honey-shop-shared-")
         .reply(200, json!({"name": "admin/api", "tags": tags}));
 }
@@ -97,7 +96,6 @@ fn a_digest_that_is_kept_has_a_tag() {
     let host = host();
     let digest = manifest::digest(b"x");
     host.secret("password", "canary");
-    host.expect("GET", "/v2/").reply(200, json!({}));
     host.expect("GET", &format!("{MANIFESTS}/{digest}")).reply_raw(
         200,
         &[("content-type", OCI)],

@@ -28,6 +28,7 @@ impl OciRegistry {
         let username = self.account.as_ref().filter(is_its).map(|(username, _)| username);
         let account = Account {
             username: username.filter(|_| secrets::exists("password")).cloned(),
+            takes_password: false,
             // Of each registry its own: one registry's token is not for another one's eyes.
             tokens: format!("registry.{}", &digest(host.as_bytes())[7..19]),
             help: "it is private, or there is no such image; for a private one give the plugin the secret password with the settings username and host",

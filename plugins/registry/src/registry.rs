@@ -20,6 +20,8 @@ use crate::{
 pub struct Account {
     /// The account whose password is the plugin's secret `password`; none: anonymously.
     pub username: Option<String>,
+    /// Whether the registry is known to take that password with each request, so that no token has to be asked for.
+    pub takes_password: bool,
     /// Beginning of the names under which the host keeps the registry's tokens: `registry`. A plugin that asks
     /// several registries has one for each.
     pub tokens: String,
@@ -235,6 +237,19 @@ impl<'a> Registry<'a> {
         }
         let key = self.sign_in_key();
         let kept: Option<SignIn> = cache::get(&key);
+        let takes_password = self.account.takes_password && self.account.username.is_some();
+        if takes_password && kept.is_none() {
+            let reply = send(SignIn::Basic)?;
+            match reply.status {
+                200..=299 => {
+                    cache::set(&key, &SignIn::Basic);
+                    return Ok(reply);
+                }
+                // Only its door tells whether it wants another sign-in, and whether it is a registry at all.
+                300..=404 => {}
+                _ => return Ok(reply),
+            }
+        }
         let sign_in = match kept {
             Some(sign_in) => sign_in,
             None => self.sign_in(&key)?,
@@ -246,7 +261,8 @@ impl<'a> Registry<'a> {
             self.own.set(Some(own));
             return send(own);
         }
-        if reply.status == 401 && kept == Some(SignIn::Bearer) {
+        let may_be_another = kept == Some(SignIn::Bearer) || (takes_password && kept == Some(SignIn::Basic));
+        if reply.status == 401 && may_be_another {
             return send(self.sign_in(&key)?);
         }
         Ok(reply)

@@ -117,7 +117,7 @@ fn scenarios() -> Vec<Scenario> {
                 resolve("no such tag", ":nope", Expect::Refused("gitea::no-such-image")),
             ],
             fewest: vec![
-                few("tag", 3, "the challenge, its token, the index, which has the digest and the platforms"),
+                few("tag", 1, "the index, which has the digest and the platforms"),
                 few(
                     "digest",
                     5,
@@ -133,11 +133,7 @@ fn scenarios() -> Vec<Scenario> {
                 .into_iter()
                 .chain([resolve("platform", ":laptop", Expect::Tells("/platforms", json!(["linux/arm64"])))])
                 .collect(),
-            fewest: vec![few(
-                "platform",
-                4,
-                "the challenge, its token, the manifest, the configuration that it names",
-            )],
+            fewest: vec![few("platform", 2, "the manifest, the configuration that it names")],
         },
         Scenario {
             secrets: Secrets::All,
@@ -148,10 +144,16 @@ fn scenarios() -> Vec<Scenario> {
                 keep("let go", json!([])),
             ],
             fewest: vec![
-                few("tag", 3, "the challenge, its token, the index"),
+                few("tag", 1, "the index"),
                 few("keep", 3, "the tags that are there, the manifest, the same with a tag of its own"),
                 few("let go", 2, "the tags that are there, the end of one"),
             ],
+        },
+        Scenario {
+            secrets: Secrets::Without("password"),
+            name: "image without a password",
+            steps: vec![resolve("private", ":latest", Expect::Refused("gitea::unauthorized"))],
+            fewest: vec![few("private", 3, "the challenge, its token, the tag's manifest")],
         },
     ]
 }
