@@ -65,6 +65,33 @@ fn each_digest_that_is_needed_has_a_tag_and_no_other_one() {
 }
 
 #[test]
+fn a_manifest_that_was_resolved_is_fetched_again_only_to_see_whether_it_is_gone() {
+    let body = b"{\"new\": 1}";
+    let digest = manifest::digest(body);
+    for (put, get, gone) in [(201, None, Some(0)), (404, Some(404), Some(1)), (404, Some(200), None)] {
+        let host = host();
+        host.secret("password", "canary");
+        host.expect("GET", &format!("{MANIFESTS}/latest")).reply_raw(
+            200,
+            &[("content-type", OCI)],
+            body.to_vec(),
+        );
+        let plugin = honey_sdk::current::<Gitea>().expect("configured");
+        plugin.resolve(host.context(), REPOSITORY).expect("resolved");
+        has_tags(&host, &[]);
+        host.expect("PUT", &format!("{MANIFESTS}/{}", kept(&digest)))
+            .header("content-type", OCI)
+            .body(json!({"new": 1}))
+            .reply_raw(put, &[], Vec::new());
+        if let Some(status) = get {
+            host.expect("GET", &format!("{MANIFESTS}/{digest}")).reply_raw(status, &[], Vec::new());
+        }
+        let found = keep(&host, std::slice::from_ref(&digest));
+        assert_eq!(found.ok().map(|gone| gone.len()), gone, "{put} {get:?}");
+    }
+}
+
+#[test]
 fn who_may_not_push_is_told_that() {
     let host = host();
     let digest = manifest::digest(b"x");

@@ -34,6 +34,9 @@ pub struct Account {
 /// How long a registry may take for a blob, each time that it is asked.
 const BLOB_LIMIT_MS: u32 = 5_000;
 
+/// Bytes of the largest manifest that is remembered.
+const REMEMBERED: usize = 64 << 10;
+
 /// One repository of a registry.
 pub struct Registry<'a> {
     plugin: &'static str,
@@ -42,6 +45,20 @@ pub struct Registry<'a> {
     account: Account,
     /// How this repository wants to be asked, where that is not how the registry does.
     own: Cell<Option<SignIn>>,
+}
+
+/// A manifest to send.
+#[derive(Clone, Copy)]
+struct Content<'a> {
+    media_type: &'a str,
+    bytes: &'a [u8],
+}
+
+/// A manifest that was handed out in this run.
+#[derive(Serialize, Deserialize)]
+struct Remembered {
+    media_type: String,
+    text: String,
 }
 
 /// How the registry wants to be asked.
@@ -109,11 +126,44 @@ impl<'a> Registry<'a> {
         self.ask(method, &self.manifest_path(version), ACCEPT, None)
     }
 
-    /// Gives a manifest of this repository one more tag, by sending it again as it came. Idempotent.
+    /// Gives the manifest of a digest one more tag, by sending it again as it came; false where the repository does not have
+    /// it. One that this run has resolved is not fetched again. Idempotent.
     ///
     /// # Errors
     /// No right to push, and those of the registry.
-    pub fn tag(&self, tag: &str, manifest: &Reply) -> Result<(), Fault> {
+    pub fn tag(&self, tag: &str, of: &str) -> Result<bool, Fault> {
+        let known: Option<Remembered> = cache::get(&self.manifest_key(of));
+        if let Some(known) = known.filter(|known| digest(known.text.as_bytes()) == of) {
+            let is_gone = || self.manifest("GET", of).is_ok_and(|reply| reply.status == 404);
+            let content = Content { media_type: &known.media_type, bytes: known.text.as_bytes() };
+            return match self.put(tag, content) {
+                // What it names went with it since.
+                Err(fault) if (fault.is("not-found") || fault.is("invalid")) && is_gone() => Ok(false),
+                sent => sent.map(|()| true),
+            };
+        }
+        let reply = self.manifest("GET", of)?;
+        if reply.status == 404 {
+            return Ok(false);
+        }
+        let reply = self.accepted(reply)?;
+        let media_type = reply.header("content-type").unwrap_or_default();
+        self.put(tag, Content { media_type, bytes: reply.bytes() }).map(|()| true)
+    }
+
+    /// Keeps the manifest of a digest for [`Self::tag`]: its bytes cannot change.
+    pub(crate) fn remember(&self, of: &str, media_type: &str, bytes: &[u8]) {
+        if let Some(text) = std::str::from_utf8(bytes).ok().filter(|text| text.len() <= REMEMBERED) {
+            let known = Remembered { media_type: media_type.to_owned(), text: text.to_owned() };
+            cache::set(&self.manifest_key(of), &known);
+        }
+    }
+
+    fn manifest_key(&self, of: &str) -> String {
+        format!("manifest:{}{}", self.client.base(), self.manifest_path(of))
+    }
+
+    fn put(&self, tag: &str, manifest: Content<'_>) -> Result<(), Fault> {
         let reply = self.ask("PUT", &self.manifest_path(tag), "application/json", Some(manifest))?;
         if (200..300).contains(&reply.status) { Ok(()) } else { Err(self.client.refused(&reply)) }
     }
@@ -230,7 +280,13 @@ impl<'a> Registry<'a> {
     }
 
     /// Asks, or sends a manifest; signs in where that is needed, and again when the token of this run is no longer good.
-    fn ask(&self, method: &str, path: &str, accept: &str, manifest: Option<&Reply>) -> Result<Reply, Fault> {
+    fn ask(
+        &self,
+        method: &str,
+        path: &str,
+        accept: &str,
+        manifest: Option<Content<'_>>,
+    ) -> Result<Reply, Fault> {
         let send = |sign_in| self.send(method, path, accept, manifest, sign_in);
         if let Some(own) = self.own.get() {
             return send(own);
@@ -273,14 +329,13 @@ impl<'a> Registry<'a> {
         method: &str,
         path: &str,
         accept: &str,
-        manifest: Option<&Reply>,
+        manifest: Option<Content<'_>>,
         sign_in: SignIn,
     ) -> Result<Reply, Fault> {
         let client = self.signed_in(sign_in);
         let mut request = client.request(method, path).idempotent(true).header("accept", accept);
-        if let Some(manifest) = manifest {
-            let media_type = manifest.header("content-type").unwrap_or_default();
-            request = request.body_parts(media_type, vec![Part::Bytes(manifest.bytes().to_vec())]);
+        if let Some(Content { media_type, bytes }) = manifest {
+            request = request.body_parts(media_type, vec![Part::Bytes(bytes.to_vec())]);
         }
         request.send_any()
     }

@@ -35,6 +35,7 @@ fn of_manifest(registry: &Registry<'_>, reply: &Reply) -> Result<Resolved, Fault
         return Err(mismatch(registry, wanted, &found));
     }
     let media_type = reply.header("content-type").unwrap_or_default().to_owned();
+    registry.remember(&found, &media_type, reply.bytes());
     let platforms = if is_index(&media_type) {
         platforms(reply.bytes())?
     } else {

@@ -28,11 +28,8 @@ impl ImageKeeper for Gitea {
         let mut gone = Vec::new();
         for (tag, digest) in wanted.iter().filter(|(tag, _)| !there.contains(tag)) {
             ctx.check_canceled()?;
-            let manifest = registry.manifest("GET", digest)?;
-            if manifest.status == 404 {
+            if !registry.tag(tag, digest)? {
                 gone.push((*digest).clone());
-            } else {
-                registry.tag(tag, &registry.accepted(manifest)?)?;
             }
         }
         for tag in there.iter().filter(|tag| !wanted.contains_key(*tag)) {

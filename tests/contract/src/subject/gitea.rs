@@ -145,7 +145,7 @@ fn scenarios() -> Vec<Scenario> {
             ],
             fewest: vec![
                 few("tag", 1, "the index"),
-                few("keep", 3, "the tags that are there, the manifest, the same with a tag of its own"),
+                few("keep", 2, "the tags that are there, the manifest of before with a tag of its own"),
                 few("let go", 2, "the tags that are there, the end of one"),
             ],
         },
