@@ -62,6 +62,13 @@ impl Known {
         built
     }
 
+    /// Whether its registry has described an image, written by its digest, in this run. What a plan carried has no platforms,
+    /// and does not count. Waits for no question that is under way.
+    pub(super) fn was_handed_out(&self, text: &str) -> bool {
+        let is_it = |one: &Resolved| matches!(one, Resolved::Pinned { image, platforms, .. } if image == text && !platforms.is_empty());
+        self.0.try_lock().is_ok_and(|known| known.values().any(is_it))
+    }
+
     /// Takes over what a plan was made with: nobody is asked about these.
     pub(crate) async fn take_over(&self, images: &BTreeMap<String, String>) {
         let pinned = |image: &String| Resolved::Pinned {

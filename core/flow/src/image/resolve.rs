@@ -126,9 +126,13 @@ pub(crate) async fn is_there(session: &Session, text: &str) -> bool {
     matches!(ask(session, &reference).await, Ok(Resolved::Pinned { .. }))
 }
 
-/// Those of the images that their registries do not have any more. One that cannot be asked says nothing.
+/// Those of the images that their registries do not have any more. One that cannot be asked says nothing, and none is asked for
+/// what it has handed out in this run.
 pub(crate) async fn gone<'a>(session: &Session, images: Vec<&'a str>) -> Vec<&'a str> {
     let asked = images.into_iter().map(|text| async move {
+        if session.images.was_handed_out(text) {
+            return None;
+        }
         let reference = ImageReference::parse(text).ok()?;
         matches!(ask(session, &reference).await, Ok(Resolved::Missing(_))).then_some(text)
     });
@@ -158,7 +162,7 @@ async fn ask(session: &Session, reference: &ImageReference) -> Result<Resolved, 
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::{collections::BTreeMap, time::Duration};
 
     use honey_fakes::{ANY, World};
     use honey_model::{Fault, FaultClass};
@@ -178,6 +182,24 @@ mod tests {
         assert!(matches!(found[&silent], Resolved::NoRegistry { .. }), "{found:?}");
         assert_eq!(session.images.built().await[&api].platforms, ["linux/arm64"]);
         assert!(session.images.exact().await.is_empty(), "a plan carries it as it is written");
+    }
+
+    #[tokio::test]
+    async fn an_image_that_was_just_handed_out_is_not_asked_for_again_but_one_of_a_saved_plan_is() {
+        let mut world = World::default();
+        let [api, saved] =
+            ["api", "saved"].map(|name| format!("registry.example/{name}@sha256:{}", "a".repeat(64)));
+        world.capabilities("images").add_image(&api, &["linux/arm64"]);
+        let session = session(&world);
+        exact(&session, [api.as_str()]).await;
+        let carried = BTreeMap::from([("registry.example/saved:1".to_owned(), saved.clone())]);
+        session.images.take_over(&carried).await;
+        world.script.before("plugin images", "resolve-image", ANY).always().fail(Fault::new(
+            FaultClass::NotFound,
+            honey_model::Code::read("fake::no-image"),
+            "there is no such image",
+        ));
+        assert_eq!(gone(&session, vec![api.as_str(), saved.as_str()]).await, [saved.as_str()]);
     }
 
     #[tokio::test(start_paused = true)]
