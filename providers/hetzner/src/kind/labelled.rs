@@ -60,6 +60,9 @@ pub(crate) trait LabelledKind: Sized + 'static {
         None
     }
 
+    /// Keeps for this run what others would ask about one that was just made.
+    fn made(_found: &Found) {}
+
     /// Changes what neither an order nor a rename can say, and says so in `now`.
     fn adjust(
         _api: &Api,
@@ -164,12 +167,9 @@ impl<K: LabelledKind> Kind for Labelled<K> {
         desired: &K::Desired,
         _resume: Option<Value>,
     ) -> Result<Outcome<State<Self>>, Fault> {
-        adjusted(
-            plugin,
-            ctx,
-            &plugin.api.make(ctx, &K::OBJECTS, K::order_at(&plugin.api, desired)?)?,
-            desired,
-        )
+        let found = plugin.api.make(ctx, &K::OBJECTS, K::order_at(&plugin.api, desired)?)?;
+        K::made(&found);
+        adjusted(plugin, ctx, &found, desired)
     }
 
     /// Sets name and marks where they differ; no call where they do not.

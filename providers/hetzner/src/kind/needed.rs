@@ -52,7 +52,7 @@ pub(super) fn check(api: &Api, ctx: Context, desired: &Desired) -> Result<(), Fa
     let Some(named) = &desired.network else { return Ok(()) };
     let subnets = if named.parse::<u64>().is_ok() {
         let read = || there(api, ctx, &Network::OBJECTS, named).map(|found| network::subnets(&found));
-        cache::remember(&format!("network {named}"), read)?
+        cache::remember(&network::subnets_key(named), read)?
     } else {
         network::subnets(&network::called(api, named)?)
     };

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use honey_sdk::{Fault, Findings, Schema, Value, json, schema::Field};
+use honey_sdk::{Fault, Findings, Schema, Value, cache, json, schema::Field};
 use serde::{Deserialize, Serialize};
 
 use super::labelled::{LabelledKind, not_deletable};
@@ -76,6 +76,11 @@ pub(super) fn subnets(network: &Found) -> Vec<Subnet> {
     all.filter(|subnet| subnet["type"] != "vswitch")
         .map(|subnet| Subnet { zone: text(subnet, "network_zone"), range: text(subnet, "ip_range") })
         .collect()
+}
+
+/// Where the subnets of the network with this id are kept for a run.
+pub(super) fn subnets_key(id: &str) -> String {
+    format!("network {id}")
 }
 
 /// Refuses a network that servers in these locations do not come into, or only to addresses that k3s gives pods and services:
@@ -170,6 +175,13 @@ impl LabelledKind for Network {
             "ip_range": desired.ip_range,
             "subnets": [{"type": "cloud", "network_zone": desired.zone.as_deref().unwrap_or(ZONE), "ip_range": desired.ip_range}],
         })
+    }
+
+    fn made(found: &Found) {
+        let subnets = subnets(found);
+        if !subnets.is_empty() {
+            cache::set(&subnets_key(&found.id()), &subnets);
+        }
     }
 
     fn attributes(found: &Found) -> Result<Desired, Fault> {

@@ -373,8 +373,8 @@ fn scenarios() -> Vec<Scenario> {
                 few("price", 1, "one price list a run"),
                 few(
                     "look for",
-                    6,
-                    "two lists: by marks, and by name for what is in the way; the sizes on sale, the image, the group and the network, once a run",
+                    5,
+                    "two lists: by marks, and by name for what is in the way; the sizes on sale, the image and the group, once a run; the network is known since it was made",
                 ),
                 few(
                     "create",
