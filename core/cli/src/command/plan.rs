@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use honey_flow::action::{
-    plan::{Planned, plan as make},
+    plan::{Planned, plan_from},
     plan_options::PlanOptions,
     readiness::meanwhile,
 };
@@ -90,10 +90,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             only: only(&arguments.only, &instance),
             ..PlanOptions::default()
         };
-        let making = Box::pin(make(&wired.session, &instance, &options));
+        let make = async |state| Box::pin(plan_from(&wired.session, &instance, &options, state)).await;
         let (planned, standbys) = match &arguments.why {
-            Some(_) => (making.await?, Vec::new()),
-            None => meanwhile(&wired.session, making).await?,
+            Some(_) => (make(wired.session.state().await?).await?, Vec::new()),
+            None => meanwhile(&wired.session, make).await?,
         };
         wired.view.clear();
         if !warned {

@@ -50,7 +50,19 @@ pub struct Planned {
 /// Everything that is wrong with the configuration, or impossible at a vendor, at once; a finding where another
 /// cluster knows of a newer active instance.
 pub async fn plan(session: &Session, instance: &str, options: &PlanOptions) -> Result<Planned, FlowError> {
-    let state = session.state().await?;
+    plan_from(session, instance, options, session.state().await?).await
+}
+
+/// The same from a state that has just been read.
+///
+/// # Errors
+/// Those of [`plan`].
+pub async fn plan_from(
+    session: &Session,
+    instance: &str,
+    options: &PlanOptions,
+    state: State,
+) -> Result<Planned, FlowError> {
     let active = session.effective_active(&state, instance);
     plan_as(session, instance, options, state, &active).await
 }

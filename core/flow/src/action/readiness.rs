@@ -168,24 +168,24 @@ pub(super) async fn by_clusters(session: &Session, standby: &str) -> Result<Vec<
     score.map(|score| score.findings.into_iter().map(checked).collect()).or_else(not_checked)
 }
 
-/// Does something, and meanwhile looks how ready each standby is, by what its cluster and the state say. Who has not answered
+/// Does something with the state, and meanwhile looks how ready each standby is, by what its cluster and the state say. Who has not answered
 /// two seconds after the work is done is not waited for, and said to be silent.
 ///
 /// # Errors
-/// Those of the work, at once.
+/// Where the state cannot be read; those of the work, at once.
 pub async fn meanwhile<T>(
     session: &Session,
-    work: impl Future<Output = Result<T, FlowError>>,
+    work: impl AsyncFnOnce(State) -> Result<T, FlowError>,
 ) -> Result<(T, Vec<StandbyReadiness>), FlowError> {
-    // Where the state cannot be read, the work says so.
-    let names = session.state().await.map(|state| in_waiting(session, &state)).unwrap_or_default();
+    let state = session.state().await?;
+    let names = in_waiting(session, &state);
     let ask = async |name: &String| {
         let checks = by_clusters(session, name).await.ok()?;
         Some(StandbyReadiness::of(name, &checks))
     };
     let mut asked: FuturesUnordered<_> = names.iter().map(ask).collect();
     let mut found: Vec<StandbyReadiness> = Vec::new();
-    let mut work = pin!(work);
+    let mut work = pin!(work(state));
     let done = loop {
         tokio::select! {
             done = &mut work => break done?,

@@ -28,7 +28,7 @@ use crate::{
 /// What a plan says of the standby, while it has nothing to do itself.
 async fn beside_a_plan(shop: &Shop) -> StandbyReadiness {
     let session = process(&shop.world, &shop.config);
-    let (done, mut standbys) = meanwhile(&session, async { Ok(7) }).await.unwrap();
+    let (done, mut standbys) = meanwhile(&session, async |_| Ok(7)).await.unwrap();
     assert_eq!((done, standbys.len()), (7, 1), "{standbys:?}");
     standbys.remove(0)
 }
@@ -70,7 +70,7 @@ async fn a_standby_that_is_silent_is_no_error_and_nobody_waits_for_it() {
     let found = beside_a_plan(&shop).await;
     assert_eq!(found.reason.as_deref(), Some("its cluster has not answered yet"));
     let session = process(&shop.world, &shop.config);
-    let failed = meanwhile(&session, async { Err::<(), _>(FlowError::Interrupted) }).await;
+    let failed = meanwhile(&session, async |_| Err::<(), _>(FlowError::Interrupted)).await;
     assert!(matches!(failed, Err(FlowError::Interrupted)));
 }
 
