@@ -14,7 +14,13 @@ pub struct Digest(String);
 impl Digest {
     /// The digest of these bytes, taken as they are.
     pub fn of_bytes(bytes: &[u8]) -> Self {
-        Self(format!("sha256:{}", hex::encode(Sha256::digest(bytes))))
+        Self::written(&Sha256::digest(bytes).into())
+    }
+
+    fn written(hash: &[u8; 32]) -> Self {
+        let mut digits = [0; 64];
+        hex::encode_to_slice(hash, &mut digits).expect("two digits for each byte");
+        Self(["sha256:", std::str::from_utf8(&digits).expect("hex digits are text")].concat())
     }
 
     /// Of a JSON value in canonical form: object keys sorted, no white space.
@@ -33,7 +39,7 @@ impl Digest {
             let _ = serde_json::to_writer(&mut pieces, value);
             let _ = pieces.flush();
         }
-        Self(format!("sha256:{}", hex::encode(hasher.0.finalize())))
+        Self::written(&hasher.0.finalize().into())
     }
 
     /// The whole text.

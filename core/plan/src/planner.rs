@@ -353,16 +353,8 @@ fn assemble(
             operations.push(operation);
         }
     }
-    let world = table.nodes.iter().map(|node| node.address).chain(input.observed.resources.keys());
-    let world = world
-        .filter_map(|address| {
-            input
-                .observed
-                .resources
-                .get(address)
-                .map(|seen| (address.clone(), crate::stale::fingerprint(seen)))
-        })
-        .collect();
+    let observed = input.observed.resources.iter();
+    let world = observed.map(|(address, seen)| (address.clone(), crate::stale::fingerprint(seen))).collect();
     Plan {
         version: PLAN_VERSION,
         honey: input.options.honey_version.clone(),
