@@ -60,13 +60,16 @@ pub(crate) async fn observe_part(
     for driver in session.ports.drivers.values().chain(&session.driver(honey_lowering::spec::DRIVER)) {
         driver.begin_observation();
     }
-    let mut run = Run::new(session, desired, state);
+    let mut run = Run::new(session, &desired, state);
     run.replacing = replacing.iter().cloned().collect();
     run.observe_all(&orphans).await;
+    let Run { answers, normalised, diagnostics, .. } = run;
     session.progress.report(Event::PhaseFinished { phase: "refresh".to_owned(), took: started.elapsed() });
-    let mut desired = run.normal;
+    for (address, normal) in normalised {
+        desired.resources.entry(address).and_modify(|wanted| wanted.desired = normal);
+    }
     desired.resources.append(&mut rest);
-    ObservationResult { observed: Observed { resources: run.answers }, desired, diagnostics: run.diagnostics }
+    ObservationResult { observed: Observed { resources: answers }, desired, diagnostics }
 }
 
 /// Recorded in one of our scopes and not wanted any more.
@@ -80,10 +83,12 @@ fn orphans<'a>(desired: &Desired, state: &'a State) -> impl Iterator<Item = &'a 
 struct Run<'a> {
     session: &'a Session,
     state: &'a State,
-    normal: Desired,
+    desired: &'a Desired,
+    /// The normal form of what is not written in it.
+    normalised: Vec<(Address, Value)>,
     answers: BTreeMap<Address, Observation>,
     diagnostics: Vec<honey_model::Diagnostic>,
-    permits: HashMap<String, Arc<Semaphore>>,
+    permits: HashMap<&'a str, Arc<Semaphore>>,
     replacing: BTreeSet<Address>,
 }
 
@@ -96,7 +101,7 @@ struct Settled {
 }
 
 impl<'a> Run<'a> {
-    fn new(session: &'a Session, desired: Desired, state: &'a State) -> Self {
+    fn new(session: &'a Session, desired: &'a Desired, state: &'a State) -> Self {
         let limits = &session.config.limits;
         let mut permits = HashMap::new();
         for driver in desired
@@ -107,12 +112,13 @@ impl<'a> Run<'a> {
         {
             let size =
                 if driver == honey_lowering::spec::DRIVER { limits.parallel } else { limits.per_plugin };
-            permits.entry(driver.clone()).or_insert_with(|| Arc::new(Semaphore::new(size.max(1))));
+            permits.entry(driver.as_str()).or_insert_with(|| Arc::new(Semaphore::new(size.max(1))));
         }
         Self {
             session,
             state,
-            normal: desired,
+            desired,
+            normalised: Vec::new(),
             answers: BTreeMap::new(),
             diagnostics: Vec::new(),
             permits,
@@ -121,10 +127,10 @@ impl<'a> Run<'a> {
     }
 
     async fn observe_all(&mut self, orphans: &[Address]) {
-        let wanted: Vec<Address> = self.normal.resources.keys().cloned().collect();
-        let number: HashMap<&Address, u32> = wanted.iter().zip(0..).collect();
+        let wanted: Vec<&'a Resource> = self.desired.resources.values().collect();
+        let number: HashMap<&Address, u32> = wanted.iter().map(|one| &one.address).zip(0..).collect();
         let mut pairs = Vec::new();
-        for (wanted, at) in self.normal.resources.values().zip(0..) {
+        for (wanted, at) in wanted.iter().zip(0..) {
             let earlier = wanted.dependencies();
             pairs.extend(earlier.iter().filter_map(|earlier| number.get(earlier)).map(|first| (at, *first)));
         }
@@ -136,13 +142,15 @@ impl<'a> Run<'a> {
         }
         loop {
             while let Some(at) = ready.pop() {
-                let address = wanted[at as usize].clone();
-                match self.known_now(&address) {
+                let wanted = wanted[at as usize];
+                let referred = referred_to(wanted);
+                match self.known_now(wanted, &referred) {
                     Some(observation) => {
+                        let address = wanted.address.clone();
                         self.settle(Settled { address, observation, desired: None, diagnostics: Vec::new() });
                         ready.extend(waiting.done(at));
                     }
-                    None => running.push(self.observe_wanted(address)),
+                    None => running.push(self.observe_wanted(wanted, referred)),
                 }
             }
             let Some(settled) = running.next().await else { break };
@@ -153,39 +161,30 @@ impl<'a> Run<'a> {
         }
         drop(running);
         // What is left waits for itself: the planner names the cycle.
-        for address in wanted {
-            self.answers.entry(address).or_insert(Observation::Absent);
+        for (circular, _) in wanted.iter().zip(0..).filter(|(_, at)| waiting.waits(*at)) {
+            self.answers.insert(circular.address.clone(), Observation::Absent);
         }
     }
 
     fn settle(&mut self, settled: Settled) {
-        if let (Some(desired), Some(wanted)) =
-            (settled.desired, self.normal.resources.get_mut(&settled.address))
-        {
-            wanted.desired = desired;
-        }
+        self.normalised.extend(settled.desired.map(|normal| (settled.address.clone(), normal)));
         self.diagnostics.extend(settled.diagnostics);
         self.answers.insert(settled.address, settled.observation);
     }
 
     /// An answer that needs no look: something it refers to is not there.
-    fn known_now(&self, address: &Address) -> Option<Observation> {
-        let wanted = self.normal.resources.get(address)?;
+    fn known_now(&self, wanted: &Resource, referred: &[Address]) -> Option<Observation> {
         // The access that honey keeps leads nowhere any more: what was there is not looked for.
         if wanted.kind == KUBECONFIG
-            && lost_cluster::is_gone(address.scope(), &self.normal, &self.answers, self.state)
+            && lost_cluster::is_gone(wanted.address.scope(), self.desired, &self.answers, self.state)
         {
             return Some(Observation::Absent);
         }
-        let missing = |earlier: &Address| {
-            self.replacing.contains(earlier)
-                || !matches!(self.answers.get(earlier), Some(Observation::Found(_)) | None)
+        let missing = |earlier: &&Address| {
+            self.replacing.contains(*earlier)
+                || !matches!(self.answers.get(*earlier), Some(Observation::Found(_)) | None)
         };
-        let mut references = Vec::new();
-        value::visit_references(&wanted.desired, &mut |reference| references.push(reference.address));
-        references.sort();
-        references.dedup();
-        references.retain(missing);
+        let references: Vec<Address> = referred.iter().filter(missing).cloned().collect();
         let failed = references
             .iter()
             .any(|earlier| matches!(self.answers.get(earlier), Some(Observation::Failed(_))));
@@ -211,40 +210,34 @@ impl<'a> Run<'a> {
         })
     }
 
-    fn observe_wanted(&self, address: Address) -> futures::future::BoxFuture<'a, Settled> {
+    fn observe_wanted(
+        &self,
+        wanted: &'a Resource,
+        referred: Vec<Address>,
+    ) -> futures::future::BoxFuture<'a, Settled> {
         let (session, state) = (self.session, self.state);
-        let wanted = self.normal.resources.get(&address).cloned();
-        let record = state.resources.get(&address);
-        let outputs: HashMap<Address, Value> = match &wanted {
-            Some(wanted) => wanted
-                .dependencies()
-                .into_iter()
-                .filter_map(|earlier| match self.answers.get(&earlier) {
-                    Some(Observation::Found(found)) => Some((earlier, found.outputs.clone())),
-                    Some(_) => None,
-                    // Of another scope, or not of this part: as it was recorded.
-                    None => {
-                        self.state.resources.get(&earlier).map(|record| (earlier, record.outputs.clone()))
-                    }
-                })
-                .collect(),
-            None => HashMap::new(),
+        let record = state.resources.get(&wanted.address);
+        let outputs = |earlier: Address| match self.answers.get(&earlier) {
+            Some(Observation::Found(found)) => Some((earlier, found.outputs.clone())),
+            Some(_) => None,
+            // Of another scope, or not of this part: as it was recorded.
+            None => state.resources.get(&earlier).map(|record| (earlier, record.outputs.clone())),
         };
-        let permit = wanted.as_ref().and_then(|wanted| self.permits.get(&wanted.driver)).cloned();
+        let outputs: HashMap<Address, Value> = referred.into_iter().filter_map(outputs).collect();
+        let permit = self.permits.get(wanted.driver.as_str()).cloned();
         Box::pin(async move {
             let _permit = match &permit {
                 Some(semaphore) => semaphore.acquire().await.ok(),
                 None => None,
             };
             let mut answer = Settled {
-                address: address.clone(),
+                address: wanted.address.clone(),
                 observation: Observation::Absent,
                 desired: None,
                 diagnostics: Vec::new(),
             };
-            let Some(wanted) = wanted else { return answer };
             // Thousands may wait for their turn: the room of a look is taken by those that have it.
-            match Box::pin(read_wanted(session, &wanted, record, &outputs)).await {
+            match Box::pin(read_wanted(session, wanted, record, &outputs)).await {
                 Ok(reading) => {
                     answer.desired = reading.desired;
                     answer.observation = match reading.found {
@@ -264,7 +257,7 @@ impl<'a> Run<'a> {
     fn observe_record(&self, address: Address) -> futures::future::BoxFuture<'a, Settled> {
         let (session, state) = (self.session, self.state);
         let record = state.resources.get(&address).cloned();
-        let permit = record.as_ref().and_then(|record| self.permits.get(&record.driver)).cloned();
+        let permit = record.as_ref().and_then(|record| self.permits.get(record.driver.as_str())).cloned();
         Box::pin(async move {
             let _permit = match &permit {
                 Some(semaphore) => semaphore.acquire().await.ok(),
@@ -286,6 +279,15 @@ impl<'a> Run<'a> {
             Settled { address, observation, desired: None, diagnostics: Vec::new() }
         })
     }
+}
+
+/// Whose outputs stand in what is wanted: sorted, each once.
+fn referred_to(wanted: &Resource) -> Vec<Address> {
+    let mut all = Vec::new();
+    value::visit_references(&wanted.desired, &mut |reference| all.push(reference.address));
+    all.sort();
+    all.dedup();
+    all
 }
 
 struct Reading {
@@ -381,7 +383,7 @@ async fn read_wanted(
     };
     Ok(Reading {
         found,
-        desired: Some(desired),
+        desired: (desired != wanted.desired).then_some(desired),
         diagnostics: checked.diagnostics.into_iter().map(at).collect(),
     })
 }
@@ -441,8 +443,8 @@ fn put_references_back(normal: Value, written: &Value) -> Value {
     match (normal, written) {
         (Value::Object(mut normal), Value::Object(fields)) if is_plain(written) => {
             for (key, inner) in fields {
-                let kept = normal.remove(key).unwrap_or(Value::Null);
-                normal.insert(key.clone(), put_references_back(kept, inner));
+                let place = normal.entry(key).or_insert(Value::Null);
+                *place = put_references_back(place.take(), inner);
             }
             Value::Object(normal)
         }
