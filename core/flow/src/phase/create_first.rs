@@ -90,8 +90,12 @@ pub(crate) fn order(
 
 /// What is recorded and not wanted any more, as far as it is meant.
 fn gone(state: &State, desired: &Desired, is_meant: impl Fn(&Address, &Record) -> bool) -> Vec<Address> {
-    let all = state.resources.iter().filter(|(address, _)| !desired.resources.contains_key(*address));
-    all.filter(|(address, record)| is_meant(address, record)).map(|(address, _)| address.clone()).collect()
+    let meant = state
+        .resources
+        .iter()
+        .filter(|(address, record)| is_meant(address, record))
+        .map(|(address, _)| address);
+    meant.filter(|address| !desired.resources.contains_key(*address)).cloned().collect()
 }
 
 fn wanted(desired: &Desired, is_meant: impl Fn(&Resource) -> bool) -> Vec<Address> {

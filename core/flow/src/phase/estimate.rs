@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use honey_model::{Address, Fault, Price, value};
 use honey_plan::{Action, Operation, Plan};
+use honey_ports::capability::Capabilities;
 use serde_json::Value;
 
 use crate::{Session, while_off};
@@ -34,7 +35,8 @@ pub async fn costs(session: &Session, plan: &Plan) -> Vec<Cost> {
     let costs_anew = |one: &&Operation| {
         matches!(one.action, Action::Create | Action::Replace) || while_off::is_off(session, one)
     };
-    let made = plan.operations.iter().filter(costs_anew);
+    let made =
+        plan.operations.iter().filter(|one| with_prices(session, &one.driver).is_some()).filter(costs_anew);
     let mut costs = Vec::new();
     for (count, item) in alike(made.filter_map(made_by)) {
         if let Ok(Some(price)) = price(session, item).await {
@@ -70,11 +72,14 @@ pub(crate) fn alike<'a>(items: impl Iterator<Item = Item<'a>>) -> Vec<(u64, Item
 
 /// Of one; none where the plugin or its vendor tells none.
 pub(crate) async fn price(session: &Session, item: Item<'_>) -> Result<Option<Price>, Fault> {
-    let plugin = session.ports.capabilities.get(item.plugin).filter(|plugin| plugin.supports("prices"));
-    let Some(plugin) = plugin else { return Ok(None) };
+    let Some(plugin) = with_prices(session, item.plugin) else { return Ok(None) };
     // References are not known yet; a price does not depend on them.
     let known = value::resolve(item.desired, &|_| None).value;
     plugin.price(&session.reading(item.address), item.kind, &known).await
+}
+
+fn with_prices<'a>(session: &'a Session, plugin: &str) -> Option<&'a dyn Capabilities> {
+    session.ports.capabilities.get(plugin).map(AsRef::as_ref).filter(|plugin| plugin.supports("prices"))
 }
 
 fn without_name(desired: &Value) -> String {

@@ -61,9 +61,8 @@ pub(crate) async fn explain(
     is_cluster_gone: bool,
 ) {
     let mut lost = Vec::new();
-    for operation in operations {
-        let carried = carried(state, &operation.address).filter(|_| is_made_anew(operation));
-        if let Some(node) = carried.and_then(Record::node_name) {
+    for operation in operations.iter_mut().filter(|operation| is_made_anew(operation)) {
+        if let Some(node) = carried(state, &operation.address).and_then(Record::node_name) {
             lost.push((operation, node));
         }
     }

@@ -36,10 +36,12 @@ pub(crate) fn keep_names(instance: &str, desired: &mut Desired, observed: &Obser
         let k3s = |kind| Address::of(&[instance, kind, host.name()]);
         [SERVER, AGENT].into_iter().any(|kind| observed.found(&k3s(kind)).is_some())
     };
-    for (address, wanted) in &mut desired.resources {
+    let hosts =
+        desired.resources.iter_mut().filter(|(address, one)| one.kind == HOST && address.scope() == instance);
+    for (address, wanted) in hosts {
         let named = state.resources.get(address).map(|record| Host::hostname_of(&record.attributes));
         let is_honeys = named == Some(Host::hostname_of(&wanted.desired));
-        if wanted.kind == HOST && address.scope() == instance && !is_honeys && is_node(address) {
+        if !is_honeys && is_node(address) {
             Host::remove_hostname(&mut wanted.desired);
         }
     }

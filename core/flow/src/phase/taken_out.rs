@@ -1,7 +1,7 @@
 //! Settings that honey had made and the configuration does not have any more: what their vendor has where nobody sets them comes
 //! back, and the plan shows it. What honey never set stays as it is. Pure.
 
-use honey_model::{Desired, Observed, State};
+use honey_model::{Desired, KindSchema, Observed, State};
 use honey_plan::Schemas;
 use serde_json::Value;
 
@@ -9,12 +9,12 @@ use serde_json::Value;
 /// wanted as `null`.
 pub(crate) fn reset(schemas: Schemas<'_>, desired: &mut Desired, observed: &Observed, state: &State) {
     for (address, wanted) in &mut desired.resources {
+        let can_unset = |schema: &&KindSchema| schema.fields.values().any(|field| field.unset.is_some());
+        let Some(schema) = schemas(&wanted.driver, &wanted.kind).filter(can_unset) else { continue };
         let recorded = state.resources.get(address).filter(|record| {
             record.driver == wanted.driver && record.kind == wanted.kind && observed.found(address).is_some()
         });
-        let (Some(record), Some(schema)) = (recorded, schemas(&wanted.driver, &wanted.kind)) else {
-            continue;
-        };
+        let Some(record) = recorded else { continue };
         for (name, field) in &schema.fields {
             let (Some(unset), Some(had)) = (&field.unset, record.attributes.get(name)) else { continue };
             match (unset, had) {
