@@ -79,7 +79,7 @@ impl Document {
     pub(crate) fn parse(&self) -> Result<Dict, Vec<Diagnostic>> {
         let (table, errors) = DeTable::parse_recoverable(&self.text);
         if errors.is_empty() {
-            let dict = table_to_dict(table.get_ref(), 0)
+            let dict = table_to_dict(table.into_inner(), 0)
                 .map_err(|(why, span)| vec![self.syntax(&why, Some(span))])?;
             return Ok(self.with_plain_line_ends().unwrap_or(dict));
         }
@@ -90,7 +90,7 @@ impl Document {
     /// would be part of scripts and secrets, and of another operator's plan a difference.
     fn with_plain_line_ends(&self) -> Option<Dict> {
         let plain = self.text.contains("\r\n").then(|| self.text.replace("\r\n", "\n"))?;
-        table_to_dict(DeTable::parse_recoverable(&plain).0.get_ref(), 0).ok()
+        table_to_dict(DeTable::parse_recoverable(&plain).0.into_inner(), 0).ok()
     }
 
     fn syntax(&self, message: &str, span: Option<Range<usize>>) -> Diagnostic {
@@ -184,23 +184,25 @@ impl Positions<'_> {
 /// Why a value cannot be used, and where it stands.
 type Unusable = (String, Range<usize>);
 
-fn table_to_dict(table: &DeTable<'_>, depth: usize) -> Result<Dict, Unusable> {
-    let entry = |(key, value): (&Spanned<std::borrow::Cow<'_, str>>, &Spanned<DeValue<'_>>)| {
-        Ok((key.get_ref().clone().into_owned(), to_value(value, depth + 1)?))
+/// Takes the table apart as it goes: a large file is not in memory twice.
+fn table_to_dict(table: DeTable<'_>, depth: usize) -> Result<Dict, Unusable> {
+    let entry = |(key, value): (Spanned<std::borrow::Cow<'_, str>>, Spanned<DeValue<'_>>)| {
+        Ok((key.into_inner().into_owned(), to_value(value, depth + 1)?))
     };
-    table.iter().map(entry).collect()
+    table.into_iter().map(entry).collect()
 }
 
 /// The value as figment has it. Dates become text: no setting is a date.
-pub(crate) fn to_value(value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Value, Unusable> {
-    let unusable = |why: String| (why, value.span());
+pub(crate) fn to_value(value: Spanned<DeValue<'_>>, depth: usize) -> Result<Value, Unusable> {
+    let span = value.span();
+    let unusable = |why: String| (why, span.clone());
     if depth > DEPTH_LIMIT {
         return Err(unusable(format!("nested deeper than {DEPTH_LIMIT} levels")));
     }
     let tag = Tag::Default;
-    Ok(match value.get_ref() {
-        DeValue::String(text) => Value::String(tag, text.clone().into_owned()),
-        DeValue::Boolean(flag) => Value::Bool(tag, *flag),
+    Ok(match value.into_inner() {
+        DeValue::String(text) => Value::String(tag, text.into_owned()),
+        DeValue::Boolean(flag) => Value::Bool(tag, flag),
         DeValue::Integer(number) => match i64::from_str_radix(number.as_str(), number.radix()) {
             Ok(number) => Value::Num(tag, Num::I64(number)),
             Err(_) => return Err(unusable(format!("the number {number} is too large"))),
@@ -211,7 +213,7 @@ pub(crate) fn to_value(value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Val
         },
         DeValue::Datetime(date) => Value::String(tag, date.to_string()),
         DeValue::Array(items) => {
-            let items = items.iter().map(|item| to_value(item, depth + 1));
+            let items = items.into_iter().map(|item| to_value(item, depth + 1));
             Value::Array(tag, items.collect::<Result<_, _>>()?)
         }
         DeValue::Table(table) => Value::Dict(tag, table_to_dict(table, depth)?),
