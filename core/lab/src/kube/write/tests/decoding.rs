@@ -49,7 +49,7 @@ fn an_undeclared_field_or_a_wrong_type_fails_a_server_side_apply() {
 
 #[test]
 fn an_object_in_protobuf_is_stored_as_the_same_in_json() {
-    let samples = include_str!("../protobuf/samples.txt");
+    let samples = include_str!("../../protobuf/samples.txt");
     let sample = samples.lines().find(|line| line.contains(r#""kind":"Deployment""#)).unwrap();
     let (sent, same) = sample.split_once(' ').unwrap();
     let sent = STANDARD.decode(sent).unwrap();
