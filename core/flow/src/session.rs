@@ -58,11 +58,11 @@ pub struct Session {
     /// Who may stop it.
     pub cancel: Cancel,
     /// What was looked up beside the configuration, once for a run.
-    pub(crate) prepared: Arc<tokio::sync::OnceCell<crate::phase::prepared::Prepared>>,
+    pub(crate) prepared: Arc<tokio::sync::OnceCell<crate::phase::desired::prepared::Prepared>>,
     /// What registries said about images, once for a run.
     pub(crate) images: Arc<crate::image::known::Known>,
     /// Sizes of machines that were chosen, once for a run.
-    pub(crate) sizes: Arc<crate::phase::chosen::Chosen>,
+    pub(crate) sizes: Arc<crate::phase::desired::size_cache::Chosen>,
     /// The core's own kinds.
     pub own: Arc<HoneyDriver>,
     /// The stack's singletons, once it was rendered.

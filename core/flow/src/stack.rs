@@ -70,8 +70,8 @@ use crate::{
     },
     objects::recorded,
     phase::{
-        prepared::Prepared,
-        singleton_status::{instances_of_one, name_of},
+        desired::prepared::Prepared,
+        singleton::singleton_status::{instances_of_one, name_of},
     },
 };
 

@@ -1,7 +1,7 @@
 //! What a vendor changes of a machine only while it is off, its size above all: off, changed, on again.
 //!
 //! A machine that carries a node of the cluster is left as for another release of k3s, and one follows
-//! another ([`crate::phase::keep_servers`] orders them). Every step looks whether it is done, so a run that
+//! another ([`crate::phase::machine::keep_servers`] orders them). Every step looks whether it is done, so a run that
 //! ended anywhere in between is gone on with, and whatever comes of the change, the machine is switched on.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

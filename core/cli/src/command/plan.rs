@@ -210,8 +210,8 @@ async fn show_beside(
 
 /// What is made will cost, where a vendor says so.
 async fn estimate(wired: &Wired, planned: &Planned) -> Estimate {
-    let costs = honey_flow::phase::estimate::costs(&wired.session, &planned.plan).await;
-    let line = |cost: &honey_flow::phase::estimate::Cost| {
+    let costs = honey_flow::phase::machine::estimate::costs(&wired.session, &planned.plan).await;
+    let line = |cost: &honey_flow::phase::machine::estimate::Cost| {
         let note = honey_model::text::visible(&cost.price.note, 200);
         let note = if note.is_empty() { String::new() } else { format!(" ({note})") };
         format!("{} x {}: {}{note}", cost.count, cost.what, cost.price.times(cost.count))

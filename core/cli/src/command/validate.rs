@@ -9,7 +9,7 @@ use honey_flow::{
     FlowError, Session,
     action::{plan::plan, plan_options::PlanOptions},
     offline,
-    phase::{login_keys, lowered::operator_key},
+    phase::{desired::lowered::operator_key, machine::login_keys},
     stack::not_fetched,
 };
 use honey_model::{Diagnostic, Severity, codes};

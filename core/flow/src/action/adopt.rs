@@ -17,10 +17,10 @@ use super::{history, unfinished};
 use crate::{
     FlowError, Session, epoch,
     phase::{
-        access::pull,
+        cluster::access::pull,
         prepare,
         servers::{Server, nodes},
-        singleton_status::{self, SingletonStatus},
+        singleton::singleton_status::{self, SingletonStatus},
     },
     stack::{Request, render},
 };

@@ -25,7 +25,9 @@ use super::{
 use crate::{
     FlowError, Session,
     image::keep,
-    phase::{fresh, left_agents, plan_options::PlanOptions, start_fence},
+    phase::{
+        failover::start_fence, machine::reinstall, plan_options::PlanOptions, singleton::orphaned_agents,
+    },
 };
 use operations::Begun;
 use record::{Kept, RunRecord, is_about_stack};
@@ -68,14 +70,14 @@ pub async fn run(
     match plan.purpose {
         Purpose::Apply => {
             before::keep_first_revision(session, &plan.instance).await?;
-            Box::pin(left_agents::stop_all(session, &plan.instance, &plan.operations)).await?;
+            Box::pin(orphaned_agents::stop_all(session, &plan.instance, &plan.operations)).await?;
             if is_about_stack(&plan) {
                 // Before its nodes pull them: a tag may move on at any time.
                 keep::keep(session, &state, &plan).await;
             }
         }
         Purpose::Destroy => {
-            fresh::where_silenced(session, &state, &plan.instance).await?;
+            reinstall::where_silenced(session, &state, &plan.instance).await?;
             before::remember_completed(session, &mut state, &plan).await?;
         }
     }

@@ -7,8 +7,9 @@ use honey_model::{MachineCost, MachinePrice, NoPrice, State};
 use crate::{
     FlowError, Session,
     phase::{
-        estimate::{Item, alike, price, size},
-        prepare, secrets,
+        machine::estimate::{Item, alike, price, size},
+        prepare,
+        secret::required_secrets,
     },
 };
 
@@ -25,7 +26,7 @@ pub async fn machines(
     let plugin = configured.plugin.as_str();
     let tells = crate::phase::capability::capability(session, plugin)?.supports("prices");
     if tells {
-        secrets::check_plugins(session, &BTreeSet::from([plugin])).await?;
+        required_secrets::check_plugins(session, &BTreeSet::from([plugin])).await?;
     }
     let wanted = prepare::machines(session, instance, state).await?;
     let items = wanted.iter().map(|machine| Item {

@@ -29,8 +29,8 @@ use super::plan::{Planned, decide};
 use crate::{
     FlowError, Session, epoch,
     phase::{
-        abandoned, controllers_made, lost_machine::inside, observe::observe, plan_options::PlanOptions,
-        secrets,
+        cluster::external_resources, drift::lost_machine::inside, observe::observe,
+        plan_options::PlanOptions, secret::required_secrets, state::abandoned,
     },
 };
 use fate::describe;
@@ -60,7 +60,7 @@ pub async fn plan(
     refuse(unseen_names(&observed, &state, &options.allow_destroy))?;
     let options = allowing_all(options, &desired, &state);
     let settled = settled(&state, instance);
-    let left = controllers_made::left(session, instance, &state).await;
+    let left = external_resources::left(session, instance, &state).await;
     let mut plan = decide(
         session,
         instance,
@@ -127,7 +127,7 @@ async fn observe_scopes(session: &Session, desired: &Desired, state: &State) -> 
     let mut at_vendors = state.clone();
     at_vendors.resources.retain(|address, record| in_scope(desired, address) && record.driver != DRIVER);
     let drivers = at_vendors.resources.values().map(|record| record.driver.as_str()).collect();
-    secrets::check_plugins(session, &drivers).await?;
+    required_secrets::check_plugins(session, &drivers).await?;
     let mut observed = observe(session, desired.clone(), &at_vendors).await.observed;
     refuse(of_another_project(&observed, state))?;
     let own = state.resources.iter().filter(|(_, record)| record.driver == DRIVER);

@@ -11,7 +11,7 @@ use crate::{
     action::cutover::{elsewhere, open_names, swap_names, verify_names},
     epoch,
     instance::no_such,
-    phase::{silenced, start_fence},
+    phase::failover::{fenced_instance, start_fence},
 };
 
 /// What a swap of the names means.
@@ -46,7 +46,7 @@ pub async fn prepare(session: &Session, to: &str) -> Result<DnsSwap, FlowError> 
         return Err(FlowError::refused(no_such(to, session.config.instances.keys())));
     }
     let state = session.state().await?;
-    if let Some(finding) = silenced::refuse_names(&state, to) {
+    if let Some(finding) = fenced_instance::refuse_names(&state, to) {
         return Err(FlowError::refused(finding));
     }
     if let Some(finding) = epoch::newer(&state.active, &epoch::ask_all(session, &state).await) {

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::workload::{Workload, workloads};
-use crate::{FlowError, Session, phase::access};
+use crate::{FlowError, Session, phase::cluster::access};
 
 /// Where an event says when it happened, by its age and who wrote it.
 const TIMES: [&str; 4] =

@@ -13,7 +13,7 @@ use super::{history, unfinished};
 use crate::{
     FlowError, Session,
     epoch::{self, Answer},
-    phase::{chosen::key, kept_secrets::rotated},
+    phase::{desired::size_cache::key, secret::kept_secrets::rotated},
 };
 
 /// What is recorded of an instance.

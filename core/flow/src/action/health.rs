@@ -45,10 +45,10 @@ use super::rehearsal::steps::{self, Found, context, text};
 use crate::{
     FlowError, Session,
     phase::{
-        access::renewed,
-        pages::Served,
+        cluster::access::renewed,
+        https::pages::Served,
         servers::nodes,
-        singleton_status::{self, SingletonStatus},
+        singleton::singleton_status::{self, SingletonStatus},
     },
 };
 

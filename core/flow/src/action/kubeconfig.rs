@@ -6,12 +6,12 @@ use honey_model::Secret;
 use honey_ports::host::Tunnel;
 use honey_reach::{connect::secret_name, kubeconfig};
 
-pub use crate::phase::access::{Access, pull};
+pub use crate::phase::cluster::access::{Access, pull};
 
 use crate::{
     FlowError, Session,
     phase::{
-        access::{is_refused, reach, renewed},
+        cluster::access::{is_refused, reach, renewed},
         servers::{Server, called, servers},
     },
 };

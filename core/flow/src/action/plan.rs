@@ -17,15 +17,17 @@ use crate::{
     image::differing::Images,
     objects,
     phase::{
-        abandoned,
-        access::renewed,
-        another_project, lost_volumes,
+        cluster::access::renewed,
+        failover::start_fence,
+        machine::lost_volumes,
         observe::ObservationResult,
         only,
         plan_options::PlanOptions,
         prepare::{self, Wanted},
-        settings, singletons, start_fence, taken,
-        upgraded::upgraded,
+        secret::imported_secrets,
+        settings,
+        singleton::succession,
+        state::{abandoned, another_project, schema_upgrade::upgraded},
     },
     revision,
     stack::sessions,
@@ -85,8 +87,8 @@ pub(crate) async fn plan_as(
         state.resources.extend(left);
     }
     settings::check(session, instance, active, options).await?;
-    taken::take(session, instance, &state).await?;
-    taken::recall(session, instance, &state, None, None).await?;
+    imported_secrets::take(session, instance, &state).await?;
+    imported_secrets::recall(session, instance, &state, None, None).await?;
     if state.active == Active::Nobody {
         // Whatever else is wrong with a state that is lost, that comes first.
         refuse(epoch::first(session, &state, active, instance).await)?;
@@ -97,7 +99,7 @@ pub(crate) async fn plan_as(
     }
     let (mut plan, desired, observed) = made?;
     // By a state that was lost its cluster was not there yet, and apply would make what is missing anew.
-    taken::recall(session, instance, &state, Some(&desired), Some(&observed)).await?;
+    imported_secrets::recall(session, instance, &state, Some(&desired), Some(&observed)).await?;
     // A database that does not answer takes its time.
     let (obstacles, pooled) = futures::join!(
         epoch::obstacles(session, &state, active, instance, &plan.operations),
@@ -191,7 +193,7 @@ async fn compare(
     phases.check_secrets(&wanted.desired, &known).await?;
     let ObservationResult { mut observed, mut desired, mut diagnostics } =
         Box::pin(phases.observe(wanted.desired, &known, &sizes)).await?;
-    let live = singletons::live(session, instance, &known, &observed).await;
+    let live = succession::live(session, instance, &known, &observed).await;
     let known = phases.recall(&live, &desired, &mut observed, known);
 
     // In which order it may change.

@@ -6,7 +6,7 @@ use honey_rules::node::condition;
 use serde_json::Value;
 
 use super::workload::Workload;
-use crate::{FlowError, Session, phase::access};
+use crate::{FlowError, Session, phase::cluster::access};
 
 /// The pod of a workload in which a command runs best. kubectl chooses by labels alone, which pods of others may have, knows no
 /// pods of a schedule, and takes one that is about to end.

@@ -18,7 +18,10 @@ use super::{
 };
 use crate::{
     FlowError, Session, objects,
-    phase::{fence::power_control, lease, start_fence, unknown_nodes},
+    phase::{
+        failover::{lease, start_fence},
+        singleton::{fence::power_control, unknown_nodes},
+    },
 };
 
 /// How long standbys are waited for when all else is done.

@@ -14,7 +14,10 @@ use crate::{
     FlowError, Session,
     epoch::{self, Answer},
     instance::no_such,
-    phase::{containers, singleton_status, start_fence, stranded},
+    phase::{
+        failover::start_fence,
+        singleton::{containers, singleton_status, stranded},
+    },
 };
 
 /// What was found, and what recovery would record.

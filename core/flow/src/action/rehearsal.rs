@@ -13,7 +13,7 @@ use honey_ports::{Event, store::HistoryEntry};
 use serde::Serialize;
 
 use super::{apply, cutover::source, health, history};
-use crate::{FlowError, Session, phase::pages};
+use crate::{FlowError, Session, phase::https::pages};
 
 /// How rehearsals are called in the project's history.
 pub(crate) const REHEARSAL: &str = "rehearsal";

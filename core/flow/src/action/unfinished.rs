@@ -12,7 +12,7 @@ use honey_ports::{CallContext, Event, store::StateStore};
 use serde::Serialize;
 
 use super::{abandoned_run, cutover};
-use crate::{FlowError, Session, phase::abandoned};
+use crate::{FlowError, Session, phase::state::abandoned};
 
 /// Goes on with any plan but a rotation.
 pub(crate) const RESUME: &str = "honey apply --resume";

@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     FlowError, Session,
-    phase::{access, stranded},
+    phase::{cluster::access, singleton::stranded},
 };
 
 /// How long its pods may take to become ready.

@@ -10,9 +10,9 @@ use honey_ports::{CallContext, cluster::Cluster};
 use crate::{
     FlowError, Session,
     phase::{
-        access::{NO_CLUSTER, pull},
+        cluster::access::{NO_CLUSTER, pull},
         servers::NO_MACHINES,
-        singleton_status::{self, SingletonStatus},
+        singleton::singleton_status::{self, SingletonStatus},
     },
 };
 

@@ -29,7 +29,7 @@ pub(crate) use answer::Heard;
 pub use honey_cluster_ops::epoch::EpochRecord;
 pub(crate) use honey_cluster_ops::epoch::{enter, leave, recorded};
 
-use crate::{Session, phase::fence::sees_project};
+use crate::{Session, phase::singleton::fence::sees_project};
 pub(crate) use census::ask;
 pub(crate) use concern::starts_one;
 pub(crate) use judge::has_arrived;

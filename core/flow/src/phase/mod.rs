@@ -1,69 +1,46 @@
-//! Steps that several actions share, one file each.
+//! Steps that several actions share. Their order in a plan is that of `compare` in action/plan.rs.
+//!
+//! | File | Subject |
+//! |---|---|
+//! | `plan_options` | what an operator allows and asks for beyond an ordinary plan |
+//! | `settings` | checks the settings of plugins, before anything is observed |
+//! | `prepare` | looks up what lowering needs, and makes the desired state |
+//! | `only` | the same for a part (`--only`) |
+//! | `observe` | reads every wanted and every recorded resource |
+//! | `servers` | where the servers and agents of an instance are |
+//! | `capability` | what a plugin can do beside its kinds |
+//!
+//! The rest is by subject. A folder takes only from those that follow it here.
+//!
+//! | Folder | Subject |
+//! |---|---|
+//! | `secret` | which secrets a run needs, and where their values are kept |
+//! | `cluster` | how the k3s cluster is reached, built and changed |
+//! | `machine` | sizes, costs, access and replacement of machines |
+//! | `singleton` | where a singleton runs, and whether it has ended |
+//! | `https` | pages and certificates at the public names |
+//! | `transition` | how what is no longer configured gives way |
+//! | `state` | records that a run cannot take as they are |
+//! | `drift` | what has changed behind honey's back |
+//! | `dns` | records of the public names |
+//! | `failover` | what keeps the source of a failover from running its singletons again |
+//! | `desired` | what the desired state is made with |
 
-pub(crate) mod abandoned;
-pub mod access;
-mod another_group;
-pub mod another_machine;
-pub(crate) mod another_project;
-pub(crate) mod another_vendor;
-mod another_version;
-pub(crate) mod bootstrap;
 pub(crate) mod capability;
-pub(crate) mod certificates;
-pub(crate) mod chosen;
-pub mod containers;
-pub(crate) mod controllers_made;
-pub(crate) mod create_first;
-pub mod estimate;
-pub mod fence;
-pub(crate) mod fence_lookup;
-pub mod fresh;
-mod held;
-pub(crate) mod k3s_changes;
-mod k3s_order;
-pub(crate) mod k3s_parts;
-pub(crate) mod keep_servers;
-pub(crate) mod kept_secrets;
-pub(crate) mod lease;
-pub(crate) mod left_agents;
-mod left_network;
-pub mod login_keys;
-pub(crate) mod lost_cluster;
-pub(crate) mod lost_machine;
-pub(crate) mod lost_volumes;
-pub mod lowered;
-pub(crate) mod nodes;
+pub mod cluster;
+pub mod desired;
+pub mod dns;
+pub(crate) mod drift;
+pub mod failover;
+pub(crate) mod https;
+pub mod machine;
 pub mod observe;
 pub mod only;
-pub(crate) mod order;
-pub(crate) mod pages;
 pub mod plan_options;
-mod power;
 pub mod prepare;
-pub(crate) mod prepared;
-pub(crate) mod processors;
-pub(crate) mod released_secret;
-pub mod returned;
-pub(crate) mod same_name;
-pub(crate) mod same_port;
-pub(crate) mod scaled_no_more;
-mod scopes;
-pub(crate) mod secret_use;
-pub(crate) mod secrets;
+pub(crate) mod secret;
 pub mod servers;
-pub(crate) mod service_binding;
 pub(crate) mod settings;
-pub(crate) mod shut_out;
-pub mod silenced;
-pub mod singleton_status;
-pub(crate) mod singletons;
-pub(crate) mod size;
-pub(crate) mod start_fence;
-pub(crate) mod stranded;
-pub mod strays;
-pub(crate) mod strict_edge;
-pub(crate) mod taken;
-pub(crate) mod taken_out;
-pub(crate) mod unknown_nodes;
-pub(crate) mod unserved_certificate;
-pub(crate) mod upgraded;
+pub mod singleton;
+pub mod state;
+pub(crate) mod transition;

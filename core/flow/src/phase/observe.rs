@@ -18,7 +18,10 @@ use honey_ports::{Event, Target};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 
-use super::{another_group, another_version, left_network, lost_cluster, power, strays};
+use super::{
+    dns::strays,
+    drift::{another_group, another_version, left_network, lost_cluster, power},
+};
 use crate::Session;
 
 /// What there is, and the desired state in the kinds' normal form.

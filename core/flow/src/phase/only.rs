@@ -15,7 +15,7 @@ use honey_rules::{
 };
 
 use super::prepare::{self, Wanted};
-use crate::{FlowError, Session, image::stand_in::original, phase::prepared::Prepared};
+use crate::{FlowError, Session, image::stand_in::original, phase::desired::prepared::Prepared};
 
 /// Words for parts of an instance.
 const ALIASES: &[(&str, &str)] = &[("stack", IN_CLUSTER), ("machines", MACHINE)];

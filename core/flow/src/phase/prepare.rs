@@ -16,13 +16,15 @@ use crate::{
     image::{self, stand_in::Needed},
     phase::{
         capability::capability,
-        held, k3s_order,
-        lowered::{Answers, lowered, operator_key},
-        order::Sizes,
-        prepared::Prepared,
-        scopes::scopes,
-        silenced::is_silenced,
-        size, start_fence,
+        desired::{
+            k3s_lists,
+            kind_scopes::scopes,
+            lowered::{Answers, lowered, operator_key},
+            machine_order::Sizes,
+            prepared::Prepared,
+        },
+        failover::{fenced_instance::is_silenced, start_fence},
+        machine::{exclusive, size},
     },
     stack,
 };
@@ -108,7 +110,7 @@ pub async fn desired(
         fenced: is_silenced(state, instance) && start_fence::is_up(state, instance),
     };
     let mut desired = lowered(session, instance, active, answers)?;
-    k3s_order::keep(&mut desired, state);
+    k3s_lists::keep(&mut desired, state);
     kept.extend(networks_in_use(&desired, state));
     Ok(Wanted { desired, kept, new_jobs, diagnostics, sizes })
 }
@@ -157,8 +159,9 @@ pub async fn can_be_made_anew(session: &Session, instance: &str, machine: &Addre
     let outputs = |other: &Address| state.resources.get(other).map(|record| &record.outputs);
     let mut desired = honey_model::value::resolve(&wanted.desired, &outputs).value;
     let schema = session.schema(&wanted.driver, &wanted.kind);
-    let taken = schema
-        .and_then(|schema| held::by_another(schema, &state, (machine, wanted.driver.as_str()), &desired));
+    let taken = schema.and_then(|schema| {
+        exclusive::by_another(schema, &state, (machine, wanted.driver.as_str()), &desired)
+    });
     if let Some(finding) = taken {
         return Err(FlowError::refused(finding.at(wanted.origin)));
     }

@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use crate::{
     FlowError, Session,
-    phase::{k3s_order, observe::observe},
+    phase::{desired::k3s_lists, observe::observe},
 };
 
 /// The code where an instance has no machines.
@@ -131,7 +131,7 @@ pub(crate) async fn successor(
     let (address, mut state) = (gone.machine_address(instance), session.state().await?);
     // Without a record it is looked for by its ownership labels.
     state.resources.remove(&address);
-    let mut desired = crate::phase::lowered::without_stack(session, instance)?;
+    let mut desired = crate::phase::desired::lowered::without_stack(session, instance)?;
     desired.resources.retain(|wanted, _| *wanted == address);
     let mut outputs = BTreeMap::new();
     if let Some(fault) = read_configuration(session, &desired, &state, &mut outputs).await {
@@ -149,8 +149,8 @@ pub(crate) async fn successor(
 /// Those whose machines are known, and the vendor's fault where it could not tell of another one whether it exists.
 async fn known(session: &Session, instance: &str) -> Result<(Vec<Server>, Option<Fault>), FlowError> {
     let state = session.state().await?;
-    let mut desired = crate::phase::lowered::without_stack(session, instance)?;
-    k3s_order::keep(&mut desired, &state);
+    let mut desired = crate::phase::desired::lowered::without_stack(session, instance)?;
+    k3s_lists::keep(&mut desired, &state);
     let mut outputs: BTreeMap<Address, (String, Value)> = recorded(&state, instance);
     let configured = session.config.instances.get(instance);
     let all = configured.map(|found| lower::nodes(&session.config, instance, found)).unwrap_or_default();

@@ -8,11 +8,11 @@ use honey_lowering::{object, size::complete};
 use honey_model::{Active, Diagnostic, KindSchema, MACHINE};
 use serde_json::Value;
 
-use super::{login_keys, plan_options::PlanOptions, secrets};
-use crate::{FlowError, Session, phase::order::any_order};
+use super::{machine::login_keys, plan_options::PlanOptions, secret::required_secrets};
+use crate::{FlowError, Session, phase::desired::machine_order::any_order};
 
 /// Everything that keeps an instance from being planned: settings and secrets, all at once. Which secrets a part needs is known
-/// later ([`secrets::check_part`]), and so it is with a rollback, which asks no registry either.
+/// later ([`required_secrets::check_part`]), and so it is with a rollback, which asks no registry either.
 pub(crate) async fn check(
     session: &Session,
     instance: &str,
@@ -26,8 +26,8 @@ pub(crate) async fn check(
     }
     let checked = match options {
         PlanOptions { revision: Some(_), .. } => Ok(()),
-        PlanOptions { only: Some(_), .. } => secrets::check_registries(session).await,
-        _ => secrets::check(session, instance, active).await,
+        PlanOptions { only: Some(_), .. } => required_secrets::check_registries(session).await,
+        _ => required_secrets::check(session, instance, active).await,
     };
     match checked {
         Err(FlowError::Diagnostics(secrets)) => found.extend(secrets),

@@ -27,7 +27,7 @@ use honey_model::{
 use honey_rules::lease;
 use serde_json::Value;
 
-use crate::{FlowError, Session, phase::abandoned, stack::has_label};
+use crate::{FlowError, Session, phase::state::abandoned, stack::has_label};
 
 pub(crate) use concerns::concerns;
 pub use difference::difference;

@@ -21,7 +21,7 @@ use crate::{
         follow::{Difference, Running, follow, leader},
         same::keep_names,
     },
-    phase::{order::Sizes, prepare::Wanted, singleton_status::is_one_anywhere},
+    phase::{desired::machine_order::Sizes, prepare::Wanted, singleton::singleton_status::is_one_anywhere},
     stack::{self, lease::no_name},
 };
 

@@ -9,7 +9,7 @@ use honey_model::{Address, Diagnostic, State, codes, kube_object, text::visible}
 use honey_rules::lease;
 use serde_json::Value;
 
-use crate::phase::released_secret::makes;
+use crate::phase::secret::released_secret::makes;
 
 /// What would be deleted on `instance` while a workload of the stack still refers to it.
 pub(super) fn lost(

@@ -19,7 +19,7 @@ use crate::{
     Session,
     image::{accounts::registry, command::commands},
     objects::{recorded, singletons},
-    phase::processors::foreseen,
+    phase::machine::processors::foreseen,
 };
 
 /// Whether the nodes of a cluster can run the program that comes with this honey.

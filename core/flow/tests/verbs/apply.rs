@@ -5,7 +5,7 @@ use honey_fakes::{Shop, World, context, for_good, named, passing};
 use honey_flow::{
     FlowError,
     action::{apply, plan::plan, plan_options::PlanOptions},
-    phase::returned::remember,
+    phase::state::restored_objects::remember,
 };
 use honey_lowering::{FENCED, FenceStatus, MAY_START, Wording, start_fence_address, start_fence_sets};
 use honey_model::{Address, Found, Ownership, Record, State};

@@ -12,7 +12,7 @@ use honey_cluster_ops::{
     pods::{Consent, display_name, sort},
 };
 use honey_engine::{RunKind, procedure::Procedure};
-use honey_flow::{FlowError, Session, action::procedure, epoch, phase::containers};
+use honey_flow::{FlowError, Session, action::procedure, epoch, phase::singleton::containers};
 use honey_model::{Diagnostic, Fault, FaultClass, codes};
 use honey_ports::{Event, host::PodQuery, store::Lock};
 use honey_rules::singleton::{is_left, is_marked};

@@ -9,9 +9,9 @@ use honey_flow::{
     FlowError, Session,
     action::procedure,
     phase::{
-        fence::power_control,
+        failover::fenced_instance::may_wake,
         servers::{Server, called, nodes},
-        silenced::may_wake,
+        singleton::fence::power_control,
     },
 };
 use honey_model::{Fault, FaultClass, codes};

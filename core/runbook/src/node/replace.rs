@@ -12,11 +12,10 @@ use honey_flow::{
     FlowError, Session,
     action::procedure,
     phase::{
-        another_machine::is_named,
-        fence::{self, switch_off},
-        fresh,
+        machine::{another_machine::is_named, reinstall},
         prepare::{can_be_deleted, can_be_made_anew},
         servers::Server,
+        singleton::fence::{self, switch_off},
     },
 };
 use honey_lowering::spec::{HOST, HOST_FIREWALL, K3s, is_k3s};
@@ -310,9 +309,9 @@ async fn fenced(
 /// Has the vendor reinstall a machine that stays and does not answer over ssh; says whether it did.
 ///
 /// # Errors
-/// Those of [`fresh::reinstall`].
+/// Those of [`reinstall::reinstall`].
 pub async fn reinstall(session: &Session, instance: &str, given: &str) -> Result<bool, FlowError> {
     let all = honey_flow::phase::servers::nodes(session, instance).await?;
     let server = honey_flow::phase::servers::called(&all, given, |_| None)?;
-    fresh::reinstall(session, instance, server, "`honey apply` joins it").await
+    reinstall::reinstall(session, instance, server, "`honey apply` joins it").await
 }

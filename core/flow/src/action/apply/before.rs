@@ -17,7 +17,10 @@ use crate::{
     action::history,
     epoch,
     image::at_risk,
-    phase::{chosen::key, containers, singleton_status::name_of, stranded},
+    phase::{
+        desired::size_cache::key,
+        singleton::{containers, singleton_status::name_of, stranded},
+    },
     revision,
 };
 

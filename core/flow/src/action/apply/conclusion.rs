@@ -2,7 +2,7 @@
 
 use honey_model::Active;
 
-use crate::{FlowError, Session, phase::start_fence};
+use crate::{FlowError, Session, phase::failover::start_fence};
 
 /// A cluster that was switched off without being asked is gone, or knows now what it may run.
 pub(super) async fn deliver_epoch(session: &Session, instance: &str) -> Result<(), FlowError> {

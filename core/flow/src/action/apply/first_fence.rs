@@ -15,8 +15,8 @@ use tokio::time::Instant;
 use crate::{
     Session,
     phase::{
-        fence_lookup::{self, Lookup},
         servers::{Server, nodes},
+        singleton::fence_lookup::{self, Lookup},
     },
     wrapped::{Wrapper, wrapped},
 };

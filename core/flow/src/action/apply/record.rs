@@ -7,7 +7,7 @@ use honey_model::{Fault, State};
 use honey_plan::{Operation, Plan, Purpose};
 use honey_ports::{Event, store::HistoryEntry};
 
-use crate::{FlowError, Session, action::history, applied::Applied, phase::kept_secrets, revision};
+use crate::{FlowError, Session, action::history, applied::Applied, phase::secret::kept_secrets, revision};
 
 /// What a plan says of its run before it begins.
 pub(super) struct RunRecord {

@@ -18,7 +18,10 @@ use crate::{
     action::{records::workload, unfinished::ending},
     epoch,
     image::differing::Images,
-    phase::{containers, stranded, strays},
+    phase::{
+        dns::strays,
+        singleton::{containers, stranded},
+    },
 };
 
 /// What came of a check that cannot always be made.

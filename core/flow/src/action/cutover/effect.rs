@@ -22,9 +22,12 @@ use super::{
 use crate::{
     Session, epoch,
     phase::{
-        containers, fence,
-        singleton_status::{self, SingletonStatus},
-        start_fence, stranded,
+        failover::start_fence,
+        singleton::{
+            containers, fence,
+            singleton_status::{self, SingletonStatus},
+            stranded,
+        },
     },
 };
 

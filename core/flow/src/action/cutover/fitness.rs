@@ -25,8 +25,8 @@ use crate::{
     FlowError, Session,
     image::resolve::gone,
     phase::{
-        fence_lookup::{self, Lookup},
         servers::nodes,
+        singleton::fence_lookup::{self, Lookup},
     },
 };
 

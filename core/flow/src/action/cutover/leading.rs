@@ -12,7 +12,7 @@ use super::{
     record_set::{Planned, dns},
     scorecard::Scorecard,
 };
-use crate::{FlowError, Session, phase::secrets::check_plugins};
+use crate::{FlowError, Session, phase::secret::required_secrets::check_plugins};
 
 /// How long a dead production waits for what is only worth a warning.
 pub(super) const PATIENCE: Duration = Duration::from_mins(1);

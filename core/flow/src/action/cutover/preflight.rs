@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     FlowError, Session,
-    phase::{fence::power_control, lease, secrets::check_plugins},
+    phase::{failover::lease, secret::required_secrets::check_plugins, singleton::fence::power_control},
     stack::unguarded,
 };
 

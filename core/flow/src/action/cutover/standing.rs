@@ -10,7 +10,7 @@ use honey_ports::CallContext;
 use super::CutoverPlan;
 use crate::{
     Session,
-    phase::singleton_status::{self, SingletonStatus},
+    phase::singleton::singleton_status::{self, SingletonStatus},
 };
 
 /// How long the target may take to answer: somebody waits for the end.

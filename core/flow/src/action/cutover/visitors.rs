@@ -11,8 +11,10 @@ use honey_rules::{edge::kept_out, pages::Known};
 use crate::{
     FlowError, Session,
     phase::{
-        certificates::{Certificates, judge},
-        pages::{self, Asked, Served},
+        https::{
+            certificates::{Certificates, judge},
+            pages::{self, Asked, Served},
+        },
         prepare::prepare,
         servers::servers,
     },

@@ -11,7 +11,7 @@ use super::{CutoverPlan, Vouched, alive};
 use crate::{
     Session,
     action::history,
-    phase::{fence::refuse_running, servers::nodes},
+    phase::{servers::nodes, singleton::fence::refuse_running},
 };
 
 /// Takes the operator's word for a cutover's source into its plan. Where this one gave none, that of the plan counts as

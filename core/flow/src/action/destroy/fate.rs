@@ -4,7 +4,7 @@ use honey_lowering::spec::{DRIVER, HOST, HOST_FIREWALL, K3s, KUBE_OBJECT, KUBECO
 use honey_model::{Address, MACHINE, State, kube_object};
 use honey_plan::{Action, Operation, Reason, reason::Fate};
 
-use crate::{Session, phase::silenced::is_silenced, while_off::carried};
+use crate::{Session, phase::failover::fenced_instance::is_silenced, while_off::carried};
 
 /// Says of each operation what becomes of the thing.
 pub(super) fn describe(session: &Session, operations: &mut [Operation], state: &State) {

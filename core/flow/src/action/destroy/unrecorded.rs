@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::{
     FlowError, Session, epoch,
-    phase::{lowered::without_answers, observe::observe, secrets},
+    phase::{desired::lowered::without_answers, observe::observe, secret::required_secrets},
 };
 
 /// What a vendor has of the instance and the state does not, found by its ownership labels: a state may be
@@ -43,7 +43,7 @@ pub(super) async fn unrecorded(
         return Ok(BTreeMap::new());
     }
     let drivers = desired.resources.values().map(|wanted| wanted.driver.as_str()).collect();
-    secrets::check_plugins(session, &drivers).await?;
+    required_secrets::check_plugins(session, &drivers).await?;
     desired.scopes.clear();
     let wanted = desired.resources.clone();
     let seen = observe(session, desired, state).await.observed;

@@ -31,7 +31,8 @@ pub async fn doctor(others: &Session, instances: &[Patient], tokens: &Tokens) ->
     let mut wanted = Vec::new();
     for (name, session) in instances {
         // What is wrong with the configuration is reported by whoever checks it.
-        let desired = crate::phase::lowered::without_answers(session, name).await.unwrap_or_default();
+        let desired =
+            crate::phase::desired::lowered::without_answers(session, name).await.unwrap_or_default();
         wanted.push((name.as_str(), session, desired));
     }
     let (mut checks, plugins, secrets) = futures::join!(

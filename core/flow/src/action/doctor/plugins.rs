@@ -13,7 +13,7 @@ use honey_model::{
 use honey_ports::Target;
 
 use super::{Tokens, Wanted, asking, list};
-use crate::{FlowError, Session, image::accounts::registry, phase::secrets};
+use crate::{FlowError, Session, image::accounts::registry, phase::secret::required_secrets};
 
 /// Places that are named of one failure.
 const SHOWN: usize = 2;
@@ -83,7 +83,7 @@ async fn of_plugin(
 ) -> Checked {
     let known = tokens.get(plugin);
     let mut checked = Checked { checks: Vec::new(), machines: Vec::new() };
-    match secrets::check_plugins(others, &BTreeSet::from([plugin])).await {
+    match required_secrets::check_plugins(others, &BTreeSet::from([plugin])).await {
         Ok(()) => {}
         Err(FlowError::Diagnostics(missing)) => {
             let described = |finding: Diagnostic| {

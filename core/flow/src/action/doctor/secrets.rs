@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use honey_model::{Check, Diagnostic};
 
-use crate::{Session, phase::secrets::judged};
+use crate::{Session, phase::secret::required_secrets::judged};
 
 /// What is wrong with them, over all instances. Those of plugins are reported with their plugin.
 pub(super) async fn check(others: &Session, instances: &[(String, Session)]) -> Vec<Check> {

@@ -8,7 +8,7 @@ use honey_ports::probe::{HttpAnswer, HttpQuery};
 use honey_reach::wait::pause;
 use honey_rules::metrics::{MetricsQuery, query, series};
 
-use crate::{Session, objects, phase::taken};
+use crate::{Session, objects, phase::secret::imported_secrets};
 
 const METRICS: &str = "metrics";
 const POLL: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ pub(super) async fn check(session: &Session, state: &State, instance: &str, pati
 
 async fn ask(session: &Session, instance: &str, asked: &MetricsQuery) -> Check {
     let token = match &asked.token {
-        Some(place) => match taken::of_cluster(session, instance, place).await {
+        Some(place) => match imported_secrets::of_cluster(session, instance, place).await {
             Ok(Some(token)) => Some(token),
             Ok(None) => return missing(format!("the cluster has no Secret with their token, {place}")),
             Err(fault) => return Check::judged(METRICS, codes::CHECK_NOT_MADE, Err(fault.to_string())),

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Session,
-    phase::{
+    phase::https::{
         certificates::{Certificates, judge},
         pages::{self, Asked, Served},
     },
@@ -207,7 +207,7 @@ mod tests {
     use honey_rules::certificate::DAY;
 
     use super::{Known, Page, certificates, judge};
-    use crate::phase::pages::Served;
+    use crate::phase::https::pages::Served;
 
     #[test]
     fn the_days_of_the_nodes_certificates_are_told_and_few_are_a_warning() {

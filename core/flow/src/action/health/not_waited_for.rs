@@ -7,7 +7,7 @@ use honey_rules::{annotations::is_not_waited_for, pages::serves};
 use serde_json::Value;
 
 use super::occasion::{Occasion, warned};
-use crate::{Session, action::rehearsal::steps::context, objects, phase::pages};
+use crate::{Session, action::rehearsal::steps::context, objects, phase::https::pages};
 
 /// Those that need not be ready now. After a move all have to be: visitors were led there.
 pub(super) fn of(state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<ObjectName> {

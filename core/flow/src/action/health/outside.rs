@@ -12,7 +12,7 @@ use honey_rules::pages::Page;
 use crate::{
     Session,
     phase::{
-        pages::described,
+        https::pages::described,
         servers::{Server, servers},
     },
 };

@@ -19,7 +19,7 @@ use crate::{
     Session,
     action::rehearsal::steps::{Found, context, text},
     phase::{
-        pages::{self, PATIENCE, POLL, Served},
+        https::pages::{self, PATIENCE, POLL, Served},
         servers::servers,
     },
 };

@@ -10,16 +10,20 @@ use honey_rules::active_only::will_run;
 use crate::{
     FlowError, Session,
     phase::{
-        abandoned, another_vendor, bootstrap, create_first, k3s_changes, k3s_parts,
-        keep_servers::keep_servers,
-        lost_cluster, lost_machine, lost_volumes, nodes,
+        cluster::{bootstrap, k3s_changes, k3s_parts, nodes},
+        desired::machine_order::Sizes,
+        dns::{name_conflict, strays},
+        drift::{lost_cluster, lost_machine},
+        failover::fenced_instance,
+        https::{strict_edge, unserved_certificate},
+        machine::{keep_servers::keep_servers, lockout, lost_volumes, processors, size},
         observe::{ObservationResult, observe_part},
-        order::Sizes,
         plan_options::PlanOptions,
-        prepare, processors, released_secret, same_name, same_port, scaled_no_more, secrets, shut_out,
-        silenced,
-        singletons::{self, Live},
-        size, strays, strict_edge, taken, taken_out, unserved_certificate,
+        prepare,
+        secret::{imported_secrets, released_secret, required_secrets},
+        singleton::succession::{self, Live},
+        state::{abandoned, another_vendor},
+        transition::{create_first, port_conflict, removed_autoscaler, removed_settings},
     },
     revision,
     stack::{caa, cut_off, hidden_callers, ipv4_only, old_traefik, own_registry, undefined, unmade},
@@ -51,9 +55,9 @@ impl<'a> Phases<'a> {
     pub(super) async fn check_secrets(self, desired: &Desired, known: &State) -> Result<(), FlowError> {
         let Self { session, instance, part, state, .. } = self;
         if let Some(part) = part {
-            Box::pin(secrets::check_part(session, instance, desired, part, known)).await?;
+            Box::pin(required_secrets::check_part(session, instance, desired, part, known)).await?;
         }
-        Box::pin(taken::recall(session, instance, state, Some(desired), None)).await
+        Box::pin(imported_secrets::recall(session, instance, state, Some(desired), None)).await
     }
 
     /// Reads what exists, and settles the sizes of machines by that.
@@ -79,7 +83,7 @@ impl<'a> Phases<'a> {
         known: Cow<'a, State>,
     ) -> Cow<'a, State> {
         let Self { session, instance, part, .. } = self;
-        let known = singletons::recall(live, instance, desired, part, known, observed);
+        let known = succession::recall(live, instance, desired, part, known, observed);
         let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
         lost_machine::recall(&schemas, desired, observed, &known);
         lost_cluster::recall(instance, desired, observed, &known);
@@ -95,14 +99,14 @@ impl<'a> Phases<'a> {
         known: Cow<'a, State>,
     ) -> Cow<'a, State> {
         let Self { session, instance, options, state, .. } = self;
-        singletons::one_after_another(instance, desired, &known);
-        singletons::after_the_guard(instance, desired, &known);
+        succession::one_after_another(instance, desired, &known);
+        succession::after_the_guard(instance, desired, &known);
         nodes::order(instance, desired, observed, &known);
         nodes::keep_names(instance, desired, observed, state);
-        same_name::succeed(desired, observed, &known);
+        name_conflict::succeed(desired, observed, &known);
         let disabled = &session.config.cluster.k3s.servers.disable;
-        same_port::succeed(instance, desired, &known, disabled);
-        scaled_no_more::succeed(instance, desired, &known);
+        port_conflict::succeed(instance, desired, &known, disabled);
+        removed_autoscaler::succeed(instance, desired, &known);
         let known = if options.revision.is_some() {
             revision::without_data(known, desired, observed, &options.allow_destroy)
         } else {
@@ -122,9 +126,9 @@ impl<'a> Phases<'a> {
         let Self { session, instance, options, state, .. } = self;
         let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
         let mut diagnostics = strays::check(observed, desired);
-        diagnostics.extend(same_name::refuse_two(desired));
-        diagnostics.extend(shut_out::check(session, instance, desired, observed).await);
-        diagnostics.extend(silenced::refuse_start(state, instance, observed));
+        diagnostics.extend(name_conflict::refuse_two(desired));
+        diagnostics.extend(lockout::check(session, instance, desired, observed).await);
+        diagnostics.extend(fenced_instance::refuse_start(state, instance, observed));
         diagnostics.extend(processors::check(session, instance, desired, observed, state, sizes).await);
         diagnostics.extend(unmade::check(session, instance, desired, state).await);
         diagnostics.extend(old_traefik::check(session, instance, desired, state).await);
@@ -180,7 +184,7 @@ impl<'a> Phases<'a> {
     pub(super) fn adjust(self, desired: &mut Desired, observed: &Observed) -> Vec<Diagnostic> {
         let Self { session, instance, options, state, .. } = self;
         let schemas = |driver: &str, kind: &str| session.schema(driver, kind);
-        taken_out::reset(&schemas, desired, observed, state);
+        removed_settings::reset(&schemas, desired, observed, state);
         keep_servers(&schemas, instance, desired, observed, state, options)
     }
 
@@ -204,7 +208,7 @@ impl<'a> Phases<'a> {
         for machine in &anew {
             prepare::can_be_made_anew(session, instance, machine).await?;
         }
-        if let Some(finding) = part.and_then(|_| singletons::beside(live, desired, &plan.operations)) {
+        if let Some(finding) = part.and_then(|_| succession::beside(live, desired, &plan.operations)) {
             return Err(FlowError::refused(finding));
         }
         Ok(())

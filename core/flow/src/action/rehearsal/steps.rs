@@ -20,7 +20,10 @@ use crate::{
         records::workload,
     },
     epoch,
-    phase::{fence::power_control, servers::nodes, singleton_status},
+    phase::{
+        servers::nodes,
+        singleton::{fence::power_control, singleton_status},
+    },
 };
 
 /// How long all workloads together may take to become ready.

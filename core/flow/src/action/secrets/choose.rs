@@ -13,9 +13,9 @@ use serde_json::Value;
 use super::{digest, in_cluster};
 use crate::{
     FlowError, Session,
-    phase::{
+    phase::secret::{
         kept_secrets::{applied, before_rotation, is_on_machine},
-        secrets::places_of_all,
+        required_secrets::places_of_all,
     },
 };
 

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use honey_model::{Fault, Secret, SecretName};
 use honey_ports::Secrets;
 
-use crate::phase::kept_secrets::before_rotation;
+use crate::phase::secret::kept_secrets::before_rotation;
 
 pub(super) struct Instead {
     pub(super) all: Arc<dyn Secrets>,

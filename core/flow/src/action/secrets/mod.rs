@@ -25,9 +25,9 @@ use honey_model::{Check, Diagnostic, Fault, Held, KnownSecret, Origin, Secret, S
 
 use crate::{
     FlowError, Session,
-    phase::{
+    phase::secret::{
         kept_secrets::{Applied, applied, rotated},
-        secrets,
+        required_secrets,
     },
     stack::lacking_secrets,
 };
@@ -46,7 +46,7 @@ pub async fn list(session: &Session, instances: &[OfInstance]) -> Result<Vec<Kno
     let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let whole = [(String::new(), session.clone())];
     for (instance, own) in instances.iter().chain(&whole) {
-        for (name, places) in secrets::places_of_all(&own.config, instance) {
+        for (name, places) in required_secrets::places_of_all(&own.config, instance) {
             uses.entry(name).or_default().extend(places);
         }
     }
@@ -76,7 +76,7 @@ pub async fn check(instances: &[OfInstance]) -> Vec<Check> {
     let mut lacking: Vec<Diagnostic> = Vec::new();
     let mut origins: BTreeMap<String, Origin> = BTreeMap::new();
     for (instance, session) in instances {
-        for (name, findings) in secrets::judged(session, instance).await {
+        for (name, findings) in required_secrets::judged(session, instance).await {
             if let Ok(checked) = SecretName::new(&name) {
                 origins.insert(name.clone(), origin(&session.config, &checked));
             }

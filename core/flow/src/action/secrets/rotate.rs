@@ -26,7 +26,7 @@ use crate::{
         unfinished,
         verify::verify,
     },
-    phase::kept_secrets::{applied, before_rotation},
+    phase::secret::kept_secrets::{applied, before_rotation},
 };
 
 /// A rotation that was planned and not approved yet. Nothing is changed, and the new value is kept nowhere.

@@ -13,7 +13,7 @@ use honey_ports::cluster::{NodeStatus, Readiness};
 use super::{Certificate, InstanceStatus, MachineLine, RecordLine, SingletonStatus, Status};
 use crate::{
     epoch::{Answer, EpochRecord, has_arrived},
-    phase::stranded::{is_lost, is_stranded},
+    phase::singleton::stranded::{is_lost, is_stranded},
 };
 
 /// Everything that somebody has to look at.

@@ -4,7 +4,7 @@ use honey_reach::clock::now_seconds;
 use honey_rules::certificate::{left, overdue};
 use serde::Serialize;
 
-use crate::phase::{certificates::first_to_end, pages::Served};
+use crate::phase::https::{certificates::first_to_end, pages::Served};
 
 /// The certificate that ends first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

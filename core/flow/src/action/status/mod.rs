@@ -31,7 +31,7 @@ pub(super) use names::observe as observe_names;
 pub use names::{Names, RecordLine};
 pub use overview::{InstanceStatus, MachineLine, Status, Unfinished, WorkloadStatus};
 
-pub use crate::phase::singleton_status::SingletonStatus;
+pub use crate::phase::singleton::singleton_status::SingletonStatus;
 
 use super::{
     health::{Occasion, all},
@@ -40,7 +40,7 @@ use super::{
 use crate::{
     FlowError, Session,
     epoch::{self, Answer},
-    phase::silenced::is_silenced,
+    phase::failover::fenced_instance::is_silenced,
 };
 
 /// For how long the answers of production count while somebody watches.

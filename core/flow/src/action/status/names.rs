@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::{
     Session,
     action::records::of_scope,
-    phase::{capability::capability, service_binding::hints},
+    phase::{capability::capability, dns::service_binding::hints},
 };
 
 /// How long the vendor of the names may take.

@@ -21,8 +21,8 @@ use crate::{
     epoch,
     instance::Role,
     phase::{
-        access::renewed,
-        singleton_status::{self, wanted},
+        cluster::access::renewed,
+        singleton::singleton_status::{self, wanted},
     },
 };
 

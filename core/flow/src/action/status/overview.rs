@@ -11,7 +11,8 @@ use tokio::time::Instant;
 
 use super::{certificate::Certificate, names::Names};
 use crate::{
-    action::unfinished::Ending, epoch::Answer, instance::Role, phase::singleton_status::SingletonStatus,
+    action::unfinished::Ending, epoch::Answer, instance::Role,
+    phase::singleton::singleton_status::SingletonStatus,
 };
 
 /// Everything at a glance.

@@ -4,8 +4,8 @@
 use honey_flow::{
     Session,
     phase::{
-        fence::{power_control, stop},
         servers::Server,
+        singleton::fence::{power_control, stop},
     },
 };
 use honey_model::Fault;

@@ -2,7 +2,7 @@
 //! passwords by which k3s refuses another machine of the same name. Of the stack: objects that an apply had deleted.
 
 use honey_cluster_ops::node::{Api, is_node_of, remove_node};
-use honey_flow::phase::{returned::remember, servers::Server};
+use honey_flow::phase::{servers::Server, state::restored_objects::remember};
 use honey_lowering::kubeconfig_secret;
 use honey_model::Fault;
 use honey_ports::cluster::ObjectName;

@@ -6,8 +6,8 @@ use honey_model::Address;
 use honey_plan::{Operation, Reason};
 use honey_ports::Event;
 
-use super::{fence::stop, servers::nodes};
-use crate::{FlowError, Session};
+use super::fence::stop;
+use crate::{FlowError, Session, phase::servers::nodes};
 
 /// Stops k3s and its containers on the agents that operations lead to a cluster which these make first. Asks nobody where there
 /// are none. Idempotent.

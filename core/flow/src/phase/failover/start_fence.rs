@@ -20,8 +20,8 @@ use honey_ports::{
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{capability::capability, silenced::is_silenced};
-use crate::Session;
+use super::fenced_instance::is_silenced;
+use crate::{Session, phase::capability::capability};
 
 /// How long the vendor may take to say what the name holds, where something more important waits.
 const ANSWER_LIMIT: Duration = Duration::from_mins(1);

@@ -13,8 +13,7 @@ use honey_model::{
 use honey_plan::{Schemas, differences};
 use serde_json::Value;
 
-use super::plan_options::PlanOptions;
-use crate::while_off::carried;
+use crate::{phase::plan_options::PlanOptions, while_off::carried};
 
 /// What stays although the configuration says otherwise: the field, and whether it stays for this run
 /// only, to what stays and on which machines.

@@ -17,7 +17,7 @@ pub(crate) fn key(instance: &str, role: K3sRole) -> String {
 /// What was chosen in this run, by [`key`]: a price that changes between a plan and its apply must not
 /// make one run see two sizes.
 #[derive(Default)]
-pub(crate) struct Chosen(pub(super) Mutex<BTreeMap<String, Choice>>);
+pub(crate) struct Chosen(pub(in crate::phase) Mutex<BTreeMap<String, Choice>>);
 
 impl Chosen {
     /// Takes over what a plan was made with.

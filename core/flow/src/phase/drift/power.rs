@@ -7,8 +7,7 @@ use honey_model::{Address, Fault, FaultClass, MACHINE, codes};
 use honey_ports::capability::PowerState;
 use serde_json::Value;
 
-use super::silenced::may_wake;
-use crate::Session;
+use crate::{Session, phase::failover::fenced_instance::may_wake};
 
 /// The fault of a host that does not answer, or that its machine is switched off and what switches it on.
 /// `outputs` are those of what the host is made from.

@@ -5,7 +5,7 @@ use honey_model::{Address, Diagnostic, KindSchema, MACHINE, Record, State, codes
 use serde_json::Value;
 
 /// Refuses a machine that is to have what is another one's: known before it is replaced. `desired` has no references any more.
-pub(super) fn by_another(
+pub(in crate::phase) fn by_another(
     schema: &KindSchema,
     state: &State,
     (own, driver): (&Address, &str),

@@ -8,10 +8,8 @@ use honey_model::{Active, Desired, Diagnostic, MACHINE, codes};
 use honey_ports::{capability::EdgeRanges, host::K3sRole};
 use honey_reach::path_of;
 
-use crate::{
-    FlowError, Session,
-    phase::order::{self, Sizes},
-};
+use super::machine_order::{self, Sizes};
+use crate::{FlowError, Session};
 
 /// What was looked up of what the desired state of an instance is made from.
 #[derive(Clone, Copy, Default)]
@@ -60,7 +58,7 @@ pub(crate) fn lowered(
 ) -> Result<Desired, FlowError> {
     let Answers { ssh_public_key, edge, stack, scopes, sizes, fenced } = answers;
     let none = Sizes::default();
-    let order = |role| order::order(session, instance, role, sizes.unwrap_or(&none));
+    let order = |role| machine_order::order(session, instance, role, sizes.unwrap_or(&none));
     let (machine, agent) = (order(K3sRole::Server), order(K3sRole::Agent));
     let has_kind = |plugin: &str, kind: &str| session.schema(plugin, kind).is_some();
     let machine_field = |plugin: &str, field: &str| {

@@ -9,7 +9,7 @@ use serde_json::Value;
 const LISTS: [&str; 2] = [K3s::DISABLED_PATH, K3s::TAINTS_PATH];
 
 /// Wants each of them in the recorded order, where the entries are the same.
-pub(super) fn keep(desired: &mut Desired, state: &State) {
+pub(in crate::phase) fn keep(desired: &mut Desired, state: &State) {
     for (address, wanted) in desired.resources.iter_mut().filter(|(_, wanted)| is_k3s(&wanted.kind)) {
         let Some(record) = state.resources.get(address) else { continue };
         for list in LISTS {

@@ -13,10 +13,15 @@ use honey_model::{
 use honey_ports::host::K3sRole;
 use serde_json::Value;
 
-use super::{chosen::key, servers};
 use crate::{
     FlowError, Session,
-    phase::order::{Sizes, any, fields, needs},
+    phase::{
+        desired::{
+            machine_order::{Sizes, any, fields, needs},
+            size_cache::key,
+        },
+        servers,
+    },
 };
 
 /// How many of those that come next are shown.
@@ -211,7 +216,7 @@ impl<'a> Question<'a> {
 
     /// What the first machine has, where it exists though no state knows it.
     async fn at_vendor(&self, state: &State) -> Result<Option<(String, String)>, FlowError> {
-        let mut desired = crate::phase::lowered::without_stack(self.session, self.name)?;
+        let mut desired = crate::phase::desired::lowered::without_stack(self.session, self.name)?;
         let first = self.machine(&node_name(self.role, 0));
         desired.resources.retain(|address, _| *address == first);
         let observed = servers::machines(self.session, &desired, state).await;

@@ -15,12 +15,11 @@ use honey_reach::wait::pause;
 use honey_rules::singleton::{is_left, is_marked};
 use serde_json::Value;
 
-use super::{
-    fence::is_off,
-    servers::{Server, nodes},
-    singleton_status::name_of,
+use super::{fence::is_off, singleton_status::name_of};
+use crate::{
+    FlowError, Session,
+    phase::servers::{Server, nodes},
 };
-use crate::{FlowError, Session};
 
 /// A container ends soon after its pod was taken off the API.
 const LIMIT: Duration = Duration::from_mins(2);

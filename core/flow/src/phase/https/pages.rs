@@ -10,8 +10,10 @@ use honey_reach::wait::pause;
 use honey_rules::pages::{Known, Page, hosts, leads_anywhere, pages};
 use serde_json::Value;
 
-use super::servers::{Server, nodes};
-use crate::{Session, objects};
+use crate::{
+    Session, objects,
+    phase::servers::{Server, nodes},
+};
 
 /// How long the pages may take to be served where a pod was just started.
 pub(crate) const PATIENCE: Duration = Duration::from_mins(2);

@@ -15,8 +15,10 @@ use honey_reach::{
 };
 use serde::Serialize;
 
-use super::servers::{Server, called, servers};
-use crate::{FlowError, Session};
+use crate::{
+    FlowError, Session,
+    phase::servers::{Server, called, servers},
+};
 
 /// How long a server is waited for before the next one is asked too.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -19,11 +19,10 @@ use honey_reach::connect::secret_name;
 use serde_json::Value;
 
 use super::{
-    access::pull,
+    required_secrets::places_of_all,
     secret_use::{SecretUse, brought, places},
-    secrets::places_of_all,
 };
-use crate::{FlowError, Session};
+use crate::{FlowError, Session, phase::cluster::access::pull};
 
 /// How long a cluster may take to say what it has of lost secrets.
 const LIMIT: Duration = Duration::from_secs(20);

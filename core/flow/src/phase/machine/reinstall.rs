@@ -6,12 +6,14 @@ use honey_ports::Event;
 use honey_reach::boot::once_booted;
 use serde_json::json;
 
-use super::{
-    lowered::operator_key,
-    servers::{Server, nodes},
-    silenced::is_silenced,
+use crate::{
+    FlowError, Session,
+    phase::{
+        desired::lowered::operator_key,
+        failover::fenced_instance::is_silenced,
+        servers::{Server, nodes},
+    },
 };
-use crate::{FlowError, Session};
 
 /// Has the vendor reinstall a machine, where it does not answer over ssh; says whether it did. One that answers can be
 /// emptied and needs none. What is on its disk is lost. Waits up to five minutes until the new system answers. `then` is

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 /// its update, which brings it back. None where it is in its network, or is to come into another one.
 ///
 /// `written` is its network as the desired state has it, and `wanted` the machine with the ids that are known by now.
-pub(super) fn recall(
+pub(in crate::phase) fn recall(
     schema: &KindSchema,
     record: &Record,
     written: &Value,

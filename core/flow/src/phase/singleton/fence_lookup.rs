@@ -10,8 +10,7 @@ use honey_model::{
 };
 use honey_ports::CallContext;
 
-use super::servers::Server;
-use crate::Session;
+use crate::{Session, phase::servers::Server};
 
 /// How long a machine may take.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);

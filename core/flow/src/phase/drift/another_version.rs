@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::Session;
 
 /// Whether an object of somebody's own kind is wanted by another version than it was applied by.
-pub(super) fn is_wanted(record: &Record, desired: &Value) -> bool {
+pub(in crate::phase) fn is_wanted(record: &Record, desired: &Value) -> bool {
     let was = &kube_object::object_of(&record.attributes)["apiVersion"];
     record.kind == KUBE_OBJECT
         && *was != kube_object::object_of(desired)["apiVersion"]
@@ -22,7 +22,7 @@ pub(super) fn is_wanted(record: &Record, desired: &Value) -> bool {
 ///
 /// # Errors
 /// Where the cluster does not answer.
-pub(super) async fn served(
+pub(in crate::phase) async fn served(
     session: &Session,
     context: &CallContext,
     record: &Record,

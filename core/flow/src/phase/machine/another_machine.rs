@@ -4,8 +4,7 @@
 use honey_config::interpolate::Template;
 use honey_model::{Diagnostic, MACHINE, codes, text::visible};
 
-use super::servers::Server;
-use crate::{FlowError, Session};
+use crate::{FlowError, Session, phase::servers::Server};
 
 /// Whether the configuration names another machine for the place of this one.
 ///

@@ -8,7 +8,7 @@ use honey_model::{
 use serde_json::Value;
 
 /// Why the recorded object has to be replaced; none where it is of the same group as the desired one, or stays for others.
-pub(super) fn moved(record: &Record, desired: &Value) -> Option<String> {
+pub(in crate::phase) fn moved(record: &Record, desired: &Value) -> Option<String> {
     let was = ObjectIdentity::from_id(&record.id).filter(|_| !record.keep && !record.adopted)?.group;
     let group = group_of(kube_object::object_of(desired)["apiVersion"].as_str()?);
     // Kubernetes itself serves some objects in two groups.

@@ -16,7 +16,7 @@ use honey_rules::{
     platforms::{architecture, of_nodes, runs},
 };
 
-use crate::{Session, image::misfit, objects, phase::order::Sizes};
+use crate::{Session, image::misfit, objects, phase::desired::machine_order::Sizes};
 
 /// Images for all of these run on every machine that there is.
 const USUAL: [&str; 2] = ["amd64", "arm64"];

@@ -13,11 +13,14 @@ use honey_ports::{
 use honey_reach::wait::pause;
 use serde::Serialize;
 
-use super::{
-    lease,
-    servers::{Server, all_nodes, nodes, successor},
+use crate::{
+    FlowError, Session,
+    instance::no_such,
+    phase::{
+        failover::lease,
+        servers::{Server, all_nodes, nodes, successor},
+    },
 };
-use crate::{FlowError, Session, instance::no_such};
 
 /// Nobody can tell whether a machine runs.
 pub const UNKNOWN: Code = codes::POWER_UNKNOWN;

@@ -14,8 +14,8 @@ use honey_model::{
 };
 use serde_json::Value;
 
-use super::{capability::capability, service_binding};
-use crate::Session;
+use super::service_binding;
+use crate::{Session, phase::capability::capability};
 
 /// Types that lead a visitor somewhere.
 const LEADING: &[&str] = &["A", "AAAA", "CNAME", "HTTPS", "SVCB"];

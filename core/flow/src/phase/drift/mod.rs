@@ -1,0 +1,17 @@
+//! What has changed behind honey's back, and what follows for an observation.
+//!
+//! | File | Subject |
+//! |---|---|
+//! | `lost_machine` | what was on a machine that is deleted or dead |
+//! | `lost_cluster` | a cluster that is gone with its last server |
+//! | `left_network` | a machine that is not in its private network any more |
+//! | `power` | whether a host that does not answer is switched off |
+//! | `another_group` | an object whose kind has moved to another API group |
+//! | `another_version` | an object that is served by another API version |
+
+pub(super) mod another_group;
+pub(super) mod another_version;
+pub(super) mod left_network;
+pub(crate) mod lost_cluster;
+pub(crate) mod lost_machine;
+pub(super) mod power;

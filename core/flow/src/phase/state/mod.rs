@@ -1,0 +1,15 @@
+//! Records that a run cannot take as they are.
+//!
+//! | File | Subject |
+//! |---|---|
+//! | `schema_upgrade` | records of an older version of a kind |
+//! | `abandoned` | objects that an abandoned run may have made |
+//! | `restored_objects` | deleted objects that came back with a snapshot of etcd |
+//! | `another_project` | a state that belongs to another project |
+//! | `another_vendor` | resources that would be forgotten at their former vendor |
+
+pub(crate) mod abandoned;
+pub(crate) mod another_project;
+pub(crate) mod another_vendor;
+pub mod restored_objects;
+pub(crate) mod schema_upgrade;
