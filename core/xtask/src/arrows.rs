@@ -1,4 +1,7 @@
 //! Which crate of the core may stand on which, and that each uses what it names.
+//!
+//! cargo-machete 0.9 does not replace the second check: it takes a crate's name in a string, or in a comment behind code,
+//! for a use of it.
 
 use std::{collections::BTreeSet, path::Path};
 
