@@ -3,6 +3,7 @@
 
 mod bucket;
 mod cluster;
+mod compile;
 mod cutover;
 mod deploy;
 mod distant;
@@ -63,10 +64,15 @@ pub(crate) enum Area {
     Cluster,
     /// Stacks of 70 and 2 000 objects on a real API server, beside kubectl: a quarter of an hour. Needs root and Go.
     Deploy,
+    /// A clean debug build, and a changed command to its green unit tests: a quarter of an hour, and only where it is named.
+    Build,
 }
 
 /// Runs the verb.
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if arguments.area == Some(Area::Build) {
+        return report(&compile::measure()?, arguments.json);
+    }
     let honey = build_honey(true)?;
     let wanted = |area: Area| arguments.area.is_none_or(|only| only == area);
     let mut lines = Vec::new();
@@ -114,7 +120,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Some(why) => eprintln!("hosts are not measured: {why}"),
         }
     }
-    print(&lines, arguments.json);
+    report(&lines, arguments.json)
+}
+
+/// Prints the lines, and fails where one is below its bar.
+fn report(lines: &[Line], as_json: bool) -> Result<(), Failure> {
+    print(lines, as_json);
     let broken: Vec<&str> =
         lines.iter().filter(|line| line.holds == Some(false)).map(|line| line.work.as_str()).collect();
     if broken.is_empty() {
