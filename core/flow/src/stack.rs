@@ -268,7 +268,10 @@ async fn draft(
         .map_err(FlowError::Diagnostics)?;
     let sources: Vec<&Rendering> =
         std::iter::once(&main).chain(components.iter().map(|component| &component.rendering)).collect();
-    let brought = rendering::render(&sources).map_err(FlowError::Diagnostics)?;
+    let brought = request
+        .prepared
+        .rendered(&main.parameters, || rendering::render(&sources))
+        .map_err(FlowError::Diagnostics)?;
     let hooks = rendering::hooks_left_out(&brought);
     let mut brought = brought.into_iter().map(|one| one.objects);
     let hidden = sources.iter().flat_map(|source| source.references.clone()).collect();

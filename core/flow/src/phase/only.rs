@@ -15,7 +15,11 @@ use honey_rules::{
 };
 
 use super::prepare::{self, Wanted};
-use crate::{FlowError, Session, image::stand_in::original, phase::desired::prepared::Prepared};
+use crate::{
+    FlowError, Session,
+    image::stand_in::original,
+    phase::desired::prepared::{Prepared, Renditions},
+};
 
 /// Words for parts of an instance.
 const ALIASES: &[(&str, &str)] = &[("stack", IN_CLUSTER), ("machines", MACHINE)];
@@ -42,6 +46,9 @@ pub(crate) struct Request<'a> {
 }
 
 /// The desired state, and the part of it that is planned: what is selected, and `also`.
+///
+/// It takes up to three passes as a rule: one with stand-ins finds the images of the part, one has their digests, and one
+/// with other stand-ins shows that the part depends on none. The sources are rendered again only for other parameters.
 pub(crate) async fn wanted(
     request: Request<'_>,
     selection: &Selection,
@@ -57,10 +64,11 @@ pub(crate) async fn wanted(
         Part::of(selection, desired, request.state, &also, &refers)
     };
     let mut images = BTreeSet::new();
+    let renditions = Renditions::default();
     // Without a stack nothing is asked for beforehand but what a firewall needs.
     while session.config.stack.is_some() {
         // What is wrong with the stack is reported by the rendering that everybody gets.
-        let Ok(wanted) = request.with_stand_ins(&images, 1).await else { break };
+        let Ok(wanted) = request.with_stand_ins(&images, 1, &renditions).await else { break };
         let part = part(&wanted);
         let needed = images_of(&wanted.desired, &part);
         if !needed.is_empty() {
@@ -70,14 +78,14 @@ pub(crate) async fn wanted(
         if request.names_unwanted(selection, &wanted) {
             break;
         }
-        let Ok(other) = request.with_stand_ins(&images, 2).await else { break };
+        let Ok(other) = request.with_stand_ins(&images, 2, &renditions).await else { break };
         let same = |address| wanted.desired.resources.get(address) == other.desired.resources.get(address);
         if part.observed().iter().all(same) {
             return Ok((wanted, part));
         }
         break;
     }
-    let prepared = prepare::prepare(session).await?;
+    let prepared = prepare::prepare(session).await?.sharing(&renditions);
     let wanted = request.wanted(&prepared).await?;
     let scopes = &wanted.desired.scopes;
     let recorded =
@@ -103,8 +111,13 @@ impl Request<'_> {
     }
 
     /// Only `images` are asked for; something else stands in the place of all other answers.
-    async fn with_stand_ins(&self, images: &BTreeSet<String>, variant: u8) -> Result<Wanted, FlowError> {
-        self.wanted(&Prepared::with_stand_ins(images.clone(), variant)).await
+    async fn with_stand_ins(
+        &self,
+        images: &BTreeSet<String>,
+        variant: u8,
+        renditions: &Renditions,
+    ) -> Result<Wanted, FlowError> {
+        self.wanted(&Prepared::with_stand_ins(images.clone(), variant).sharing(renditions)).await
     }
 
     /// Whether something is named that is not wanted. Objects can be named after what is not known yet:

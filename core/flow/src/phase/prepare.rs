@@ -56,7 +56,7 @@ async fn gather(session: &Session) -> Result<Prepared, FlowError> {
     // Images of the configuration are known before anything is rendered: both are asked for at once.
     let named = session.config.stack.iter().flat_map(|stack| stack.images.values().map(String::as_str));
     let (edge, _) = futures::try_join!(edge(session), image::resolve::resolve(session, &Needed::All, named))?;
-    Ok(Prepared { edge, images: Needed::All })
+    Ok(Prepared { edge, images: Needed::All, renditions: None })
 }
 
 /// The same where there may be no instance at all: shared things and values need no place to stand on.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use honey_fakes::named;
+use honey_fakes::{ANY, named};
 use honey_flow::{FlowError, action::secrets::check};
 use honey_model::{Code, Diagnostic, Fault, FaultClass, Severity};
 use serde_json::json;
@@ -131,6 +131,21 @@ async fn an_image_that_the_machines_cannot_run_ends_the_plan() {
         let findings = found(&stack, "HNY0691").await;
         assert_eq!(findings.first().map(|one| one.severity), expected, "{findings:?}");
     }
+}
+
+/// The registry is asked in the second of three passes: the last one would find the file.
+#[tokio::test(start_paused = true)]
+async fn a_plan_of_a_part_renders_manifests_once() {
+    let mut stack = SecretStack::new(generated()).await;
+    let registry = json!({ "images": { "host": "registry.example", "plugin": "names" } });
+    stack.shop.config.registries = serde_json::from_value(registry).unwrap();
+    stack.shop.names.add_image("registry.example/shop:1", &["linux/amd64"]);
+    let file = stack.folder.path().join("late.yaml");
+    let spoil = move || std::fs::write(&file, "kind: 3\n").unwrap();
+    stack.shop.world.script.after("plugin names", "resolve-image", ANY).run(spoil);
+    let session = process(&stack.shop.world, &stack.shop.config);
+    stack.plan(&session).await.unwrap();
+    assert_eq!(code(stack.plan(&session).await.map(drop)), "HNY0643", "the next plan renders them anew");
 }
 
 #[tokio::test(start_paused = true)]
