@@ -260,8 +260,11 @@ impl Host for FakeHost {
         self.hosts.script.call(&self.port, "web", "", read).await
     }
 
-    async fn hears(&self, _context: &CallContext, name: &str) -> Result<bool, Fault> {
-        self.hosts.script.call(&self.port, "hears", name, || self.with(|machine| !machine.is_deaf)).await
+    async fn resolves_fence(&self, _context: &CallContext, name: &str) -> Result<bool, Fault> {
+        self.hosts
+            .script
+            .call(&self.port, "resolves_fence", name, || self.with(|machine| !machine.is_deaf))
+            .await
     }
 
     async fn confirm_firewall(&self, _context: &CallContext) -> Result<(), Fault> {

@@ -96,7 +96,7 @@ functions! {
     Web: "h_web" [Text("ADDRESS"), Text("URL")] => Output("web");
     /// Asks the machine's name servers for a new name below that of a start fence: `yes` where one says either of its values,
     /// else `no`.
-    Hears: "h_hears" [Text("NAME")] => Output("hears");
+    ResolvesFence: "h_hears" [Text("NAME")] => Output("hears");
 
     /// Installs packages that are missing. Waits at most this many seconds for the package database.
     Packages: "h_packages" [Text("WAIT"), Word(&["refresh", "keep"]), Rest("NAME")] => Step;
@@ -198,7 +198,7 @@ mod tests {
     fn the_library_has_every_function_and_says_its_arguments() {
         for function in Function::ALL {
             let (name, usage) = (function.name(), function.usage());
-            let library = [prelude::READ_ONLY, prelude::WORK]
+            let library = [prelude::READ_ONLY, prelude::MUTATING]
                 .into_iter()
                 .find(|library| prelude::defines(library, *function))
                 .unwrap_or_else(|| panic!("no library has {name}"));

@@ -15,7 +15,7 @@ pub const READ_ONLY: &str = concat!(
 );
 
 /// Base, and every step.
-pub const WORK: &str = concat!(
+pub const MUTATING: &str = concat!(
     include_str!("prelude/base.sh"),
     include_str!("prelude/ufw.sh"),
     include_str!("prelude/steps.sh"),

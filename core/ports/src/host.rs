@@ -321,7 +321,7 @@ pub trait Host: Send + Sync {
     ///
     /// # Errors
     /// Where the machine cannot be told to ask.
-    async fn hears(&self, context: &CallContext, name: &str) -> Result<bool, Fault>;
+    async fn resolves_fence(&self, context: &CallContext, name: &str) -> Result<bool, Fault>;
     /// Opens a new connection and confirms an armed rule set through it. Confirmed already counts as done.
     ///
     /// # Errors

@@ -411,9 +411,10 @@ impl Host for SshHost {
         .await
     }
 
-    async fn hears(&self, context: &CallContext, name: &str) -> Result<bool, Fault> {
+    async fn resolves_fence(&self, context: &CallContext, name: &str) -> Result<bool, Fault> {
         self.within(context, async {
-            let answer = self.ask(context, &script::hears(name)?, ANSWER_LIMIT, "asking for a name").await?;
+            let answer =
+                self.ask(context, &script::resolves_fence(name)?, ANSWER_LIMIT, "asking for a name").await?;
             match answer.result("hears") {
                 Some("yes") => Ok(true),
                 Some("no") => Ok(false),

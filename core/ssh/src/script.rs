@@ -40,8 +40,8 @@ impl Script {
     }
 
     /// A script that may change the host.
-    pub fn work() -> Self {
-        Self { prelude: prelude::WORK, calls: String::new() }
+    pub fn mutating() -> Self {
+        Self { prelude: prelude::MUTATING, calls: String::new() }
     }
 
     /// Adds a call. The library has to have the function, and the arguments have to fit the table.
@@ -95,14 +95,14 @@ pub fn digest(path: &str) -> Secret {
 
 /// Keeps firewall rules that wait for a word: without it the host puts the old ones back.
 pub fn confirm_firewall() -> Secret {
-    let mut script = Script::work();
+    let mut script = Script::mutating();
     script.call(Function::FirewallConfirm, &[]);
     script.finish()
 }
 
 /// Sends parts of a file that is too large for one script.
 pub fn parts<'a>(path: &str, parts: impl IntoIterator<Item = (u64, &'a [u8])>) -> Secret {
-    let mut script = Script::work();
+    let mut script = Script::mutating();
     for (offset, bytes) in parts {
         script.call(Function::Part, &[path, &offset.to_string(), &STANDARD.encode(bytes)]);
     }
@@ -122,7 +122,7 @@ pub struct SentBinary {
 /// HNY0519 where a name, path, address or version is none that honey sends to a host, and where a step needs `sent` and
 /// there is none.
 pub fn steps(steps: &[Step], sent: Option<&SentBinary>) -> Result<Secret, Fault> {
-    let mut script = Script::work();
+    let mut script = Script::mutating();
     script.call(Function::Lock, &[&HONEY_LOCK_WAIT.to_string()]);
     for step in steps {
         render(&mut script, step, sent)?;
@@ -293,10 +293,10 @@ pub fn web(queries: &[WebQuery]) -> Result<Secret, Fault> {
 ///
 /// # Errors
 /// Where that is no name.
-pub fn hears(name: &str) -> Result<Secret, Fault> {
+pub fn resolves_fence(name: &str) -> Result<Secret, Fault> {
     check("name", name, name.split('.').all(is_host_name) && name.len() <= 253)?;
     let mut script = Script::read_only();
-    script.call(Function::Hears, &[name]);
+    script.call(Function::ResolvesFence, &[name]);
     Ok(script.finish())
 }
 

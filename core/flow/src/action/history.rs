@@ -74,7 +74,7 @@ pub(crate) fn entry<T>(
 }
 
 /// Who was off by the operator's word alone, to be written behind what was done.
-pub(crate) fn vouched(session: &Session) -> String {
+pub(crate) fn confirmed_off(session: &Session) -> String {
     match session.off() {
         [] => String::new(),
         off => format!("; off by this operator's word: {}", off.join(", ")),

@@ -12,7 +12,7 @@ use honey_reach::{Ports, clock};
 use honey_rules::lease::is_held;
 
 use super::{
-    cutover::{Finding, MIGRATIONS, OutOfStep, glance, preflight},
+    cutover::{Finding, MIGRATIONS, OutOfStep, preflight, quick_check},
     history,
     rehearsal::REHEARSAL,
 };
@@ -167,7 +167,7 @@ pub(super) async fn by_clusters(session: &Session, standby: &str) -> Result<Vec<
     let ports = Ports { drivers: BTreeMap::new(), capabilities: BTreeMap::new(), ..session.ports.clone() };
     // A cluster that is silent must not keep others waiting for what is heard.
     let apart = Session { ports, progress: Progress::silent(), heard: Arc::default(), ..session.clone() };
-    let score = Box::pin(glance(&apart, standby)).await;
+    let score = Box::pin(quick_check(&apart, standby)).await;
     score.map(|score| score.findings.into_iter().map(checked).collect()).or_else(not_checked)
 }
 

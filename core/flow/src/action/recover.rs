@@ -89,7 +89,8 @@ pub async fn run(session: &Session, record: &EpochRecord, overtaken: Option<&str
     }
     .await;
     let aside = overtaken.map(|run| format!("; the run {run} was set aside")).unwrap_or_default();
-    let detail = format!("recorded as active, epoch {}{aside}{}", record.epoch, history::vouched(session));
+    let detail =
+        format!("recorded as active, epoch {}{aside}{}", record.epoch, history::confirmed_off(session));
     history::note(session, history::entry("recover", &record.active, detail, started, &result)).await;
     lock.release().await?;
     result

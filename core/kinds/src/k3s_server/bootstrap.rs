@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use honey_cluster_ops::node::node_of;
-use honey_lowering::spec::{self, PlannedEntry};
+use honey_lowering::spec::{self, BootstrapMode};
 use honey_model::{Fault, FaultClass, codes};
 use honey_ports::{
     CallContext,
@@ -53,12 +53,12 @@ pub(super) async fn choose(
     Ok(way)
 }
 
-fn refuse_unplanned(planned: Option<PlannedEntry>, way: &Start) -> Result<(), Fault> {
+fn refuse_unplanned(planned: Option<BootstrapMode>, way: &Start) -> Result<(), Fault> {
     let text = match (planned, way) {
-        (Some(PlannedEntry::Initialises), Start::Join { .. }) => {
+        (Some(BootstrapMode::Initialises), Start::Join { .. }) => {
             "by the plan it initialises the cluster, and another server has one by now"
         }
-        (Some(PlannedEntry::Joins), Start::Initialise) => {
+        (Some(BootstrapMode::Joins), Start::Initialise) => {
             "by the plan it joins the cluster, and no server is left that has one: it would initialise another"
         }
         _ => return Ok(()),
@@ -76,7 +76,7 @@ async fn find(
     own: &Facts,
 ) -> Result<Start, Fault> {
     let first = desired.is_first();
-    let joins = desired.entry == Some(PlannedEntry::Joins);
+    let joins = desired.entry == Some(BootstrapMode::Joins);
     if first && own.k3s.has_etcd_data && !joins {
         return Ok(Start::Initialise);
     }
@@ -180,7 +180,7 @@ async fn is_known(
 #[cfg(test)]
 mod tests {
     use honey_fakes::{World, context};
-    use honey_lowering::spec::{DRIVER, K3s, PlannedEntry, SERVER};
+    use honey_lowering::spec::{BootstrapMode, DRIVER, K3s, SERVER};
     use honey_model::{Found, Ownership, Record, State};
     use honey_ports::host::Facts;
     use honey_reach::{connect::Connections, kubeconfig::PATH};
@@ -189,7 +189,7 @@ mod tests {
     use super::{Start, choose};
 
     /// What the first of two servers does, where the second one has a cluster or none.
-    async fn first(planned: Option<PlannedEntry>, own_data: bool, other_is_whole: bool) -> String {
+    async fn first(planned: Option<BootstrapMode>, own_data: bool, other_is_whole: bool) -> String {
         let world = World::default();
         let mut facts = Facts::default();
         facts.k3s.has_etcd_data = other_is_whole;
@@ -216,7 +216,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_server_does_what_its_plan_says_or_nothing() {
-        let (initialises, joins) = (Some(PlannedEntry::Initialises), Some(PlannedEntry::Joins));
+        let (initialises, joins) = (Some(BootstrapMode::Initialises), Some(BootstrapMode::Joins));
         assert_eq!(first(initialises, false, false).await, "initialises");
         assert_eq!(first(joins, false, true).await, "joins 192.0.2.2");
         assert_eq!(first(joins, false, false).await, "HNY0579", "it would make a second cluster");
@@ -225,7 +225,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_run_that_goes_on_is_not_refused() {
-        let (initialises, joins) = (Some(PlannedEntry::Initialises), Some(PlannedEntry::Joins));
+        let (initialises, joins) = (Some(BootstrapMode::Initialises), Some(BootstrapMode::Joins));
         for other_is_whole in [false, true] {
             assert_eq!(first(initialises, true, other_is_whole).await, "initialises", "it had begun to");
         }

@@ -3,7 +3,7 @@
 //!
 //! The first server initialises, and only where no server of the cluster has etcd
 //! data; the others join one after another, through any server that is whole. Which
-//! of both a server does is said by its plan ([`spec::PlannedEntry`]), and never the
+//! of both a server does is said by its plan ([`spec::BootstrapMode`]), and never the
 //! other one is done. A server counts as there when its node is Ready and its etcd
 //! member votes.
 //!
@@ -184,7 +184,7 @@ impl Kind for K3s {
         if is_deleted {
             quorum::others_decide(&self.connections, context, &desired).await?;
             // Its member of etcd may have left with its node: the first server would make another cluster then.
-            desired.entry = Some(spec::PlannedEntry::Joins);
+            desired.entry = Some(spec::BootstrapMode::Joins);
         }
         let way = bootstrap::choose(&self.connections, context, &desired, &before).await?;
         if let Start::Join { through, .. } = &way {

@@ -127,8 +127,8 @@ mod tests {
 
     #[test]
     fn every_call_that_honey_can_render_is_read() {
-        let read =
-            [prelude::READ_ONLY, prelude::WORK].map(|library| parse(specimen(library).as_bytes()).unwrap());
+        let read = [prelude::READ_ONLY, prelude::MUTATING]
+            .map(|library| parse(specimen(library).as_bytes()).unwrap());
         for function in Function::ALL {
             assert!(read.iter().flatten().any(|call| call.function == *function), "{function:?}");
         }

@@ -152,9 +152,9 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
             Function::EtcdList => etcd::list(host),
             Function::Running => k3s::running(world, host, call).await,
             Function::Web => k3s::web(world, host, call).await,
-            Function::Hears => {
-                let hears = start_fence::hears(&lock(&host.resolvers), call.argument(0));
-                Ended::Result(if hears { "yes" } else { "no" }.to_owned())
+            Function::ResolvesFence => {
+                let resolves = start_fence::resolves_fence(&lock(&host.resolvers), call.argument(0));
+                Ended::Result(if resolves { "yes" } else { "no" }.to_owned())
             }
             Function::EtcdStop => etcd::stop(world, host).await,
             Function::EtcdRestore => etcd::restore(world, host, call).await,

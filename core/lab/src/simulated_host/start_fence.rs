@@ -67,7 +67,7 @@ fn value<'a>(file: &'a [u8], key: &str) -> Option<&'a str> {
 }
 
 /// Whether a vendor says either of the two for every name below this one.
-pub(super) fn hears(resolvers: &[Weak<dyn Vendor>], name: &str) -> bool {
+pub(super) fn resolves_fence(resolvers: &[Weak<dyn Vendor>], name: &str) -> bool {
     let below = format!("*.{name}");
     let mut resolved = resolvers.iter().filter_map(Weak::upgrade).flat_map(|vendor| vendor.leads_to(&below));
     resolved.any(|address| [FENCED, MAY_START].contains(&address))

@@ -64,7 +64,7 @@ pub struct K3s {
     pub ready: bool,
     /// How a plan has it come into the cluster. None for one that is in, and in plans of older releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub entry: Option<PlannedEntry>,
+    pub entry: Option<BootstrapMode>,
 }
 
 /// An account of a registry, as machines have it.
@@ -79,7 +79,7 @@ pub struct RegistryAccount {
 /// How a server or agent comes into its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum PlannedEntry {
+pub enum BootstrapMode {
     /// It makes the cluster.
     Initialises,
     /// Through any server that works: which one makes no difference.
@@ -219,7 +219,7 @@ impl K3s {
     }
 
     /// Writes into the desired value whether the node initialises its cluster or joins it ([`Self::entry`]).
-    pub fn set_entry(spec: &mut Value, entry: PlannedEntry) {
+    pub fn set_entry(spec: &mut Value, entry: BootstrapMode) {
         spec["entry"] = json!(entry);
     }
 }
@@ -271,7 +271,7 @@ mod tests {
     use honey_reach::connect::SshSettings;
     use serde_json::json;
 
-    use super::{ConfigFile, K3s, K3sSettings, PlannedEntry, RegistryAccount};
+    use super::{BootstrapMode, ConfigFile, K3s, K3sSettings, RegistryAccount};
 
     #[test]
     fn single_fields_are_read_as_they_are_written() {
@@ -305,7 +305,7 @@ mod tests {
         for path in [K3s::VERSION_PATH, K3s::CONFIG_PATH, K3s::TAINTS_PATH, K3s::DISABLED_PATH] {
             assert!(spec.pointer(path).is_some(), "{path}");
         }
-        K3s::set_entry(&mut spec, PlannedEntry::Joins);
-        assert_eq!(spec, json!(K3s { settings, entry: Some(PlannedEntry::Joins), ..typed }));
+        K3s::set_entry(&mut spec, BootstrapMode::Joins);
+        assert_eq!(spec, json!(K3s { settings, entry: Some(BootstrapMode::Joins), ..typed }));
     }
 }

@@ -45,7 +45,7 @@ pub use firewall::{Direction, FIREWALL, Firewall, FirewallRule, SourceNetwork};
 pub use host::{HOST, Host, LoginKey, StartFence};
 pub use host_firewall::{HOST_FIREWALL, HostFirewall, Rule, SSH};
 pub use k3s::{
-    AGENT, ConfigFile, K3s, K3sSettings, PlannedEntry, RegistryAccount, SERVER, is_k3s, kind_of, node_name,
+    AGENT, BootstrapMode, ConfigFile, K3s, K3sSettings, RegistryAccount, SERVER, is_k3s, kind_of, node_name,
 };
 pub use kube_object::KubeObject;
 pub use kube_secret::{KubeSecret, OF_MANIFESTS};

@@ -7,7 +7,7 @@ use honey_ssh::script;
 use crate::support::run;
 
 /// What a host says whose name server has this data for the records of one type, and none for others.
-fn hears(number: u8, data: &'static [u8]) -> String {
+fn resolves_fence(number: u8, data: &'static [u8]) -> String {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let port = socket.local_addr().unwrap().port();
     thread::spawn(move || {
@@ -25,7 +25,7 @@ fn hears(number: u8, data: &'static [u8]) -> String {
     let folder = tempfile::tempdir().unwrap();
     let servers = folder.path().join("resolv.conf");
     std::fs::write(&servers, "search example\nnameserver 127.0.0.1").unwrap();
-    let text = String::from_utf8(script::hears("fence.example").unwrap().expose().to_vec()).unwrap();
+    let text = String::from_utf8(script::resolves_fence("fence.example").unwrap().expose().to_vec()).unwrap();
     let text = text.replace("/etc/resolv.conf", servers.to_str().unwrap());
     let (answer, noise) = run(text.replace("$server/53", &format!("$server/{port}")).as_bytes(), &[]);
     assert!(answer.ended, "{noise}");
@@ -34,7 +34,7 @@ fn hears(number: u8, data: &'static [u8]) -> String {
 
 #[test]
 fn either_value_of_a_fence_is_an_answer_and_nothing_else_is() {
-    assert_eq!(hears(1, &[192, 0, 2, 1]), "yes");
-    assert_eq!(hears(16, b"\x0fhoney=may-start"), "yes");
-    assert_eq!(hears(1, &[192, 0, 2, 80]), "no");
+    assert_eq!(resolves_fence(1, &[192, 0, 2, 1]), "yes");
+    assert_eq!(resolves_fence(16, b"\x0fhoney=may-start"), "yes");
+    assert_eq!(resolves_fence(1, &[192, 0, 2, 80]), "no");
 }

@@ -39,7 +39,7 @@ proptest! {
 
 #[test]
 fn the_prelude_is_posix() {
-    for library in [prelude::READ_ONLY, prelude::WORK] {
+    for library in [prelude::READ_ONLY, prelude::MUTATING] {
         for shell in ["/bin/sh", "dash", "bash"] {
             let Ok(mut child) = Command::new(shell).arg("-n").stdin(Stdio::piped()).spawn() else {
                 assert_ne!(shell, "/bin/sh", "this machine has no /bin/sh");

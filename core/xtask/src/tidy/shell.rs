@@ -51,7 +51,7 @@ pub(super) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
             problems.push(format!("{}: `{}` gives no reason", display_path(path), line.trim()));
         }
     }
-    for (name, library) in [("LOOK", prelude::READ_ONLY), ("WORK", prelude::WORK)] {
+    for (name, library) in [("LOOK", prelude::READ_ONLY), ("WORK", prelude::MUTATING)] {
         let script = specimen(library);
         let mut command = shellcheck();
         command.arg("-");

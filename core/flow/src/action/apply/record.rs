@@ -52,8 +52,9 @@ impl RunRecord {
         revision: Option<u64>,
         ended: &Result<Applied, FlowError>,
     ) {
-        let (schema, vouched) = (history::schema(session, ended).await, history::vouched(session));
-        let detail = format!("{}{schema}{vouched}", self.detail);
+        let (schema, confirmed_off) =
+            (history::schema(session, ended).await, history::confirmed_off(session));
+        let detail = format!("{}{schema}{confirmed_off}", self.detail);
         let entry = history::entry(self.what, &self.kept.instance, detail, self.started, ended);
         history::note(session, HistoryEntry { revision, ..entry }).await;
     }

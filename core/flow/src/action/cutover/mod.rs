@@ -25,7 +25,7 @@
 //! | `checks` | what has to hold |
 //! | `run` | begins, goes on or goes back from wherever the state says that a cutover stands |
 //! | `walk` | performs step after step, forward or back |
-//! | `vouched` | the operator's word that the source is off, for whoever goes on |
+//! | `confirmed_off` | the operator's word that the source is off, for whoever goes on |
 //! | `standing` | whether the target runs the singletons, where a run ends too early |
 //! | `effect` | what a step does to a cluster |
 //! | `role` | the state's record of the active role |
@@ -36,6 +36,7 @@
 mod alive;
 mod changes;
 mod checks;
+mod confirmed_off;
 mod effect;
 mod fitness;
 mod in_step;
@@ -56,13 +57,12 @@ mod standing;
 mod subject;
 mod visitors;
 mod volumes;
-mod vouched;
 mod walk;
 
 pub use honey_handoff::{HandoffStep, Source};
 pub use in_step::{OutOfStep, other_secrets, preflight, preflight_failover};
-pub use plan::{CutoverPlan, DnsMove, Singleton, Vouched};
-pub use preflight::{glance, prepare, prepare_failover};
+pub use plan::{CutoverPlan, DnsMove, OffConfirmation, Singleton};
+pub use preflight::{prepare, prepare_failover, quick_check};
 pub use run::{abort, resume, run};
 pub use saved::{SavedCutover, preflight_saved};
 pub use scorecard::{Finding, Scorecard};

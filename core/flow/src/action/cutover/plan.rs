@@ -37,13 +37,13 @@ pub struct CutoverPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub because: Option<String>,
     /// Who said that the source is off for good. Set when the cutover is run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub vouched: Option<Vouched>,
+    #[serde(rename = "vouched", default, skip_serializing_if = "Option::is_none")]
+    pub confirmed_off: Option<OffConfirmation>,
 }
 
 /// A human's word that the machines of an instance are off: nobody else could tell.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Vouched {
+pub struct OffConfirmation {
     /// `user@host`.
     pub who: String,
     /// When, in milliseconds since 1970.
@@ -126,7 +126,7 @@ impl CutoverPlan {
             dns: self.dns.as_ref().map(DnsMove::reversed),
             source: Source::Answers,
             because: None,
-            vouched: None,
+            confirmed_off: None,
             ..self.clone()
         }
     }

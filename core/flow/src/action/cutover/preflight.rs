@@ -61,7 +61,7 @@ pub async fn prepare(session: &Session, to: &str) -> Result<(CutoverPlan, Scorec
 ///
 /// # Errors
 /// Those of [`prepare`].
-pub async fn glance(session: &Session, to: &str) -> Result<Scorecard, FlowError> {
+pub async fn quick_check(session: &Session, to: &str) -> Result<Scorecard, FlowError> {
     let state = session.state().await?;
     let plan = recorded(session, &state, to)?;
     let (mut score, mut of_target) = (Scorecard::default(), Scorecard::default());
@@ -88,7 +88,7 @@ fn recorded(session: &Session, state: &State, to: &str) -> Result<CutoverPlan, F
         dns: None,
         source: Source::Answers,
         because: None,
-        vouched: None,
+        confirmed_off: None,
         from,
     })
 }
@@ -136,7 +136,7 @@ pub async fn prepare_failover(session: &Session, to: &str) -> Result<(CutoverPla
         dns: None,
         source: Source::Silent,
         because: None,
-        vouched: None,
+        confirmed_off: None,
         from,
     };
     check_target(session, &state, plan, score).await

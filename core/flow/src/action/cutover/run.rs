@@ -9,11 +9,10 @@ use honey_model::{Diagnostic, codes};
 use honey_ports::{Event, store::Lock};
 
 use super::{
-    CutoverPlan, Noted, Source, Vouched, alive,
+    CutoverPlan, Noted, OffConfirmation, Source, alive,
     changes::refuse_other_singletons,
-    queue, role,
+    confirmed_off, queue, role,
     subject::from_state,
-    vouched,
     walk::{CutoverOutcome, entry, walk},
 };
 use crate::{
@@ -60,7 +59,7 @@ pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Resul
         refuse_other_singletons(&state, &plan)?;
         if plan.source == Source::Silent {
             alive::refuse_returned(session, &plan.from, &plan.to).await?;
-            plan.vouched = set_aside(session, lock.as_ref(), &plan.from).await?;
+            plan.confirmed_off = set_aside(session, lock.as_ref(), &plan.from).await?;
             open = store.unsealed().await?;
         }
         if let Some(run) = open {
@@ -69,7 +68,7 @@ pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Resul
         if plan.source == Source::Answers {
             queue::finished(session, &plan.from).await?;
         }
-        let session = &Box::pin(vouched::settle(session, &mut plan)).await?;
+        let session = &Box::pin(confirmed_off::settle(session, &mut plan)).await?;
         let procedure = begin(session, lock.as_ref(), run_name, plan.request()).await?;
         walk(session, lock.as_ref(), procedure, &plan, Route::PLANNED, None).await
     }
@@ -88,8 +87,8 @@ pub async fn resume(session: &Session) -> Result<CutoverOutcome, FlowError> {
     let lock = session.ports.store.lock("cutover --resume").await?;
     let result = async {
         let (mut procedure, mut plan) = open(session, lock.as_ref()).await?;
-        let before = plan.vouched.clone();
-        let session = &Box::pin(vouched::settle(session, &mut plan)).await?;
+        let before = plan.confirmed_off.clone();
+        let session = &Box::pin(confirmed_off::settle(session, &mut plan)).await?;
         let position = position(session, &plan).await?;
         let route = match position {
             // Nothing is moved to where everything is off.
@@ -108,7 +107,7 @@ pub async fn resume(session: &Session) -> Result<CutoverOutcome, FlowError> {
         if route.heading() == Heading::Back {
             role::forestall_claim(session, &plan).await?;
         }
-        if plan.vouched != before && !procedure.was_aborted() {
+        if plan.confirmed_off != before && !procedure.was_aborted() {
             procedure.begin_again(plan.request()).await?;
         }
         walk(session, lock.as_ref(), procedure, &plan, route, None).await
@@ -215,7 +214,11 @@ async fn set_overtaken_aside(session: &Session, procedure: Procedure<'_>) -> Flo
 
 /// Sets an unfinished cutover aside, for one that takes its place, and whatever looked after `from` or deployed there: of a dead
 /// cluster nobody can end that. Gives back who said that `from` is off, if the cutover had that.
-async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Option<Vouched>, FlowError> {
+async fn set_aside(
+    session: &Session,
+    lock: &dyn Lock,
+    from: &str,
+) -> Result<Option<OffConfirmation>, FlowError> {
     let is_its_maintenance =
         |request: Request| request.kind.is_maintenance() && request.instance() == Some(from);
     let why = format!("`{from}` is abandoned");
@@ -233,7 +236,7 @@ async fn set_aside(session: &Session, lock: &dyn Lock, from: &str) -> Result<Opt
     }
     let earlier = open(session, lock).await.ok().map(|(_, earlier)| earlier);
     Box::pin(abandoned_run::set_aside(session, &run, "a failover takes its place")).await?;
-    Ok(earlier.filter(|earlier| earlier.from == from).and_then(|earlier| earlier.vouched))
+    Ok(earlier.filter(|earlier| earlier.from == from).and_then(|earlier| earlier.confirmed_off))
 }
 
 /// From its journal, or, where that is gone, from the state that it left in the middle.

@@ -110,7 +110,7 @@ pub(super) async fn from_state(session: &Session) -> Result<Option<CutoverPlan>,
         dns: dns_move(session, &state, from, to)?,
         source: Source::Answers,
         because: None,
-        vouched: None,
+        confirmed_off: None,
     }))
 }
 

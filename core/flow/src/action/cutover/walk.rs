@@ -84,7 +84,8 @@ pub(super) async fn walk(
     procedure.seal().await?;
     let active = if route.heading() == Heading::Forward { &plan.to } else { &plan.from };
     let (from, to, active) = (plan.from.clone(), plan.to.clone(), active.clone());
-    let word = plan.vouched.as_ref().map(|word| format!("`{from}` was off by the word of {}", word.who));
+    let word =
+        plan.confirmed_off.as_ref().map(|word| format!("`{from}` was off by the word of {}", word.who));
     let reason = because.as_ref().map(ToString::to_string).or_else(|| plan.because.clone());
     let stayed = names_stayed.then(|| format!("the names were not seen to move: `honey dns swap --to {to}`"));
     let detail: Vec<String> =

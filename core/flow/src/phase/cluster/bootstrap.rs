@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use honey_kinds::k3s_server::holds_data;
-use honey_lowering::spec::{DRIVER, K3s, PlannedEntry, SERVER, is_k3s};
+use honey_lowering::spec::{BootstrapMode, DRIVER, K3s, SERVER, is_k3s};
 use honey_model::{Address, Desired, Observed, State, value};
 use honey_plan::{Action, Operation, Plan, Reason};
 use serde_json::Value;
@@ -35,8 +35,8 @@ pub(crate) async fn decide(
     for operation in plan.operations.iter_mut().filter(|operation| is_node(operation)) {
         let Some(reason) = cluster.reason(operation) else { continue };
         let entry = match reason {
-            Reason::Initialises => Some(PlannedEntry::Initialises),
-            Reason::Joins => Some(PlannedEntry::Joins),
+            Reason::Initialises => Some(BootstrapMode::Initialises),
+            Reason::Joins => Some(BootstrapMode::Joins),
             _ => None,
         };
         if let (Some(entry), Some(wanted)) = (entry, &mut operation.desired) {

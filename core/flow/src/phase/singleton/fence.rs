@@ -43,7 +43,8 @@ pub enum Fenced {
     /// It answered over ssh, and everything was stopped there.
     Stopped,
     /// The operator said so.
-    Vouched,
+    #[serde(rename = "vouched")]
+    ConfirmedOff,
 }
 
 impl fmt::Display for Fenced {
@@ -52,7 +53,7 @@ impl fmt::Display for Fenced {
             Self::SwitchedOff => "its vendor says that it is switched off",
             Self::Gone => "its vendor knows no such machine any more",
             Self::Stopped => "it answered over ssh: k3s and its containers were stopped",
-            Self::Vouched => "the operator said that it is off",
+            Self::ConfirmedOff => "the operator said that it is off",
         })
     }
 }
@@ -130,7 +131,7 @@ pub(crate) async fn refuse_running(session: &Session, instance: &str) -> Result<
 }
 
 /// Switches a machine off and reads that it is. A vendor may say so of one that works on: where it answers over ssh, it is
-/// stopped there. With `vouched` the operator's word counts where nobody else can tell. Idempotent; takes up to three
+/// stopped there. With `confirmed_off` the operator's word counts where nobody else can tell. Idempotent; takes up to three
 /// minutes.
 ///
 /// # Errors
@@ -139,7 +140,7 @@ pub async fn switch_off(
     session: &Session,
     instance: &str,
     server: &Server,
-    vouched: bool,
+    confirmed_off: bool,
 ) -> Result<Fenced, Fault> {
     let unknown = |text: String, help: &str| {
         let help = format!("{help}; or switch it off by hand and make sure of it");
@@ -151,7 +152,7 @@ pub async fn switch_off(
             "nobody can tell whether {} still runs: it does not answer, and has no power control",
             server.name
         );
-        return if vouched { Ok(Fenced::Vouched) } else { unknown(text, "bring it back") };
+        return if confirmed_off { Ok(Fenced::ConfirmedOff) } else { unknown(text, "bring it back") };
     };
     match cut(plugin.as_ref(), &context, &server.machine_id).await {
         Ok(PowerState::Off) => {
@@ -159,7 +160,7 @@ pub async fn switch_off(
             match session.own.connections.fresh_facts(&quick, &server.target).await {
                 Ok(_) => stop_there(session, &context, server).await,
                 Err(fault) if fault.class == FaultClass::Canceled => Err(fault),
-                Err(fault) if refuses_login(&fault) && !vouched => {
+                Err(fault) if refuses_login(&fault) && !confirmed_off => {
                     let text =
                         format!("the vendor says that {} is off, and it answers: {fault}", server.name);
                     unknown(text, "look at it in the vendor's console")
@@ -178,7 +179,7 @@ pub async fn switch_off(
             let text = format!("{} was told to switch off, and is {state:?}", server.name);
             unknown(text, "wait, and run the same command again")
         }
-        Err(_) if vouched => Ok(Fenced::Vouched),
+        Err(_) if confirmed_off => Ok(Fenced::ConfirmedOff),
         Err(fault) if fault.class == FaultClass::NotFound => {
             let text =
                 format!("the vendor knows no machine {}, and nothing else of `{instance}`", server.name);
@@ -304,11 +305,11 @@ pub async fn stop(
     session: &Session,
     instance: &str,
     server: &Server,
-    vouched: bool,
+    confirmed_off: bool,
 ) -> Result<Fenced, Fault> {
     let context = session.reading(&server.machine_address(instance));
     if server.ask(session, &context).await.is_err() {
-        return switch_off(session, instance, server, vouched).await;
+        return switch_off(session, instance, server, confirmed_off).await;
     }
     stop_there(session, &context, server).await
 }

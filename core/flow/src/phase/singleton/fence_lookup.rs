@@ -63,5 +63,5 @@ async fn is_answered_on(
     machine: &Server,
     name: &str,
 ) -> Result<bool, Fault> {
-    session.own.connections.host(context, &machine.target).await?.hears(context, name).await
+    session.own.connections.host(context, &machine.target).await?.resolves_fence(context, name).await
 }

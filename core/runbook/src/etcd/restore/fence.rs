@@ -13,6 +13,6 @@ use honey_model::Fault;
 /// A server that was abandoned must not come back by itself while this goes on.
 pub(super) async fn fence(session: &Session, instance: &str, server: &Server) -> Result<String, Fault> {
     // A vendor without power control has nobody else to ask: the operator named the server as dead.
-    let vouched = power_control(session, instance).is_none();
-    Ok(stop(session, instance, server, vouched).await?.to_string())
+    let confirmed_off = power_control(session, instance).is_none();
+    Ok(stop(session, instance, server, confirmed_off).await?.to_string())
 }

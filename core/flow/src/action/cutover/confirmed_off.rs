@@ -7,7 +7,7 @@ use honey_model::{Fault, text::visible};
 use honey_ports::{Event, store::HistoryEntry};
 use honey_reach::clock;
 
-use super::{CutoverPlan, Vouched, alive};
+use super::{CutoverPlan, OffConfirmation, alive};
 use crate::{
     Session,
     action::history,
@@ -24,14 +24,14 @@ pub(super) async fn settle(session: &Session, plan: &mut CutoverPlan) -> Result<
         note(session, plan).await?;
         return Ok(session.clone());
     }
-    let Some(Vouched { who, .. }) = &plan.vouched else { return Ok(session.clone()) };
+    let Some(OffConfirmation { who, .. }) = &plan.confirmed_off else { return Ok(session.clone()) };
     let (from, who) = (&plan.from, visible(who, 100));
     let notice = |message| session.progress.report(Event::Notice { message });
     if refuse_running(session, from).await.is_err() || alive::is_back(session, from).await {
         notice(format!(
             "{who} said that `{from}` is off for good, and it is back: that does not count any more"
         ));
-        plan.vouched = None;
+        plan.confirmed_off = None;
         return Ok(session.clone());
     }
     notice(format!("{who} said that `{from}` is off for good"));
@@ -43,7 +43,7 @@ pub(super) async fn settle(session: &Session, plan: &mut CutoverPlan) -> Result<
 async fn note(session: &Session, plan: &mut CutoverPlan) -> Result<(), Fault> {
     let holder = session.ports.store.lock_holder().await?;
     let who = holder.map(|holder| holder.who).unwrap_or_default();
-    if plan.vouched.as_ref().is_some_and(|word| word.who == who) {
+    if plan.confirmed_off.as_ref().is_some_and(|word| word.who == who) {
         return Ok(());
     }
     let machines = nodes(session, &plan.from).await.unwrap_or_default();
@@ -58,6 +58,6 @@ async fn note(session: &Session, plan: &mut CutoverPlan) -> Result<(), Fault> {
     };
     history::note(session, entry).await;
     let at_ms = u64::try_from(clock::now().as_millis()).unwrap_or(u64::MAX);
-    plan.vouched = Some(Vouched { who, at_ms, machines });
+    plan.confirmed_off = Some(OffConfirmation { who, at_ms, machines });
     Ok(())
 }
