@@ -35,7 +35,8 @@ impl Gitea {
         let is_its = self.host.as_ref().is_none_or(|its| its == host);
         let account = Account {
             username: (is_its && secrets::exists("password")).then_some(username),
-            takes_password: true,
+            // Unasked, only where the operator has named the server.
+            takes_password: self.origin.is_some() || self.host.is_some(),
             // Of each registry its own: accounts of several may have one name.
             tokens: format!("registry.{}", &digest(host.as_str().as_bytes())[7..19]),
             help: "give the plugin the secret password, and the setting username where it is not the image's owner",

@@ -16,7 +16,7 @@ const OCI: &str = "application/vnd.oci.image.manifest.v1+json";
 
 fn host() -> MockHost {
     let host = MockHost::new("https://git.example.com", "shop-shared", "shared/image/api");
-    configure::<Gitea>(json!({})).expect("settings");
+    configure::<Gitea>(json!({"endpoint": "https://git.example.com"})).expect("settings");
     host
 }
 

@@ -33,20 +33,9 @@ fn challenge(host: &MockHost, realm: &str) {
     host.expect("GET", "/v2/").reply_raw(401, &[("www-authenticate", &header)], body);
 }
 
-/// The registry does not take the password itself.
-fn refuses_password(host: &MockHost, target: &str) {
-    host.expect("GET", target).header("authorization", PASSWORD).reply_raw(401, &[], Vec::new());
-}
-
 fn signed_in() -> MockHost {
-    signed_in_for(TARGET)
-}
-
-/// With a token, for a first request to `target`.
-fn signed_in_for(target: &str) -> MockHost {
     let host = host(json!({}));
     host.secret("password", "canary-password");
-    refuses_password(&host, target);
     challenge(&host, "https://git.example.com/v2/token");
     host.expect("GET", "/v2/token?service=container_registry&scope=%2A")
         .header("authorization", PASSWORD)
@@ -82,7 +71,7 @@ fn head(host: &MockHost, target: &str, media_type: &str, digest: &str) {
 
 #[test]
 fn with_a_password_an_image_takes_one_call() {
-    let host = host(json!({}));
+    let host = host(json!({"endpoint": BASE}));
     host.secret("password", "canary-password");
     let asked = || host.expect("GET", TARGET).header("authorization", PASSWORD);
     asked().reply_raw(200, &[("content-type", OCI)], b"x".to_vec());
@@ -91,7 +80,7 @@ fn with_a_password_an_image_takes_one_call() {
     assert_eq!(resolve(&host, IMAGE).expect_err("one call").code, "gitea::no-such-image");
 
     // What it is not good for, a token may be.
-    refuses_password(&host, TARGET);
+    asked().reply_raw(401, &[], Vec::new());
     challenge(&host, "https://git.example.com/v2/token");
     host.expect("GET", "/v2/token?service=container_registry&scope=%2A")
         .reply(200, json!({"token": "canary-jwt"}));
@@ -103,12 +92,21 @@ fn with_a_password_an_image_takes_one_call() {
 #[test]
 fn what_is_no_registry_says_nothing_of_images() {
     for status in [404, 302] {
-        let host = host(json!({}));
+        let host = host(json!({"endpoint": BASE}));
         host.secret("password", "canary-password");
         host.expect("GET", TARGET).reply_raw(status, &[("location", "/login")], Vec::new());
         host.expect("GET", "/v2/").reply_raw(404, &[], Vec::new());
         assert_eq!(resolve(&host, IMAGE).expect_err("no registry").code, "gitea::no-registry");
     }
+}
+
+#[test]
+fn a_server_that_only_an_image_names_gets_no_password_unasked() {
+    let host = host(json!({}));
+    host.secret("password", "canary-password");
+    host.expect("GET", "/v2/").reply(200, json!({}));
+    host.expect("GET", TARGET).reply_raw(200, &[("content-type", OCI)], b"x".to_vec());
+    resolve(&host, IMAGE).expect("its door is asked first, and it is open");
 }
 
 #[test]
@@ -129,7 +127,6 @@ fn accounts_of_one_name_have_a_token_of_each_registry() {
     resolve(&host, IMAGE).expect("resolved");
     let other = "https://code.example.org";
     let header = format!(r#"Bearer realm="{other}/v2/token",service="container_registry",scope="*""#);
-    refuses_password(&host, &format!("{other}{TARGET}"));
     host.expect("GET", &format!("{other}/v2/")).reply_raw(401, &[("www-authenticate", &header)], Vec::new());
     host.expect("GET", &format!("{other}/v2/token?service=container_registry&scope=%2A"))
         .reply(200, json!({"token": "canary-other"}));
@@ -216,9 +213,8 @@ fn without_the_header_the_bytes_decide() {
 fn a_digest_that_no_tag_names_is_a_warning() {
     let wanted = manifest::digest(b"old");
     for (named_by_tag, warnings) in [(true, 0), (false, 1)] {
-        let target = format!("/v2/admin/api/manifests/{wanted}");
-        let host = signed_in_for(&target);
-        hands_out(&host, &target, OCI, b"old");
+        let host = signed_in();
+        hands_out(&host, &format!("/v2/admin/api/manifests/{wanted}"), OCI, b"old");
         host.expect("GET", "/v2/admin/api/tags/list?n=100")
             .reply(200, json!({"name": "admin/api", "tags": ["latest", wanted]}));
         let latest = if named_by_tag { wanted.clone() } else { manifest::digest(b"new") };
@@ -267,7 +263,6 @@ fn credentials_go_elsewhere_only_where_the_operator_granted_it() {
     ] {
         let host = host(json!({}));
         host.secret("password", "canary");
-        refuses_password(&host, TARGET);
         challenge(&host, realm);
         if asked {
             host.expect("GET", &format!("{realm}?service=container_registry&scope=%2A")).denied();
@@ -277,7 +272,6 @@ fn credentials_go_elsewhere_only_where_the_operator_granted_it() {
     }
     let host = host(json!({}));
     host.secret("password", "canary");
-    refuses_password(&host, TARGET);
     challenge(&host, "https://auth.example.com/token");
     host.expect("GET", "https://auth.example.com/token?service=container_registry&scope=%2A")
         .header("authorization", PASSWORD)
@@ -304,7 +298,6 @@ fn guarded(host: &MockHost, target: &str, repository: &str) {
 fn a_registry_that_is_open_at_the_door_may_guard_each_repository() {
     let host = host(json!({}));
     host.secret("password", "canary-password");
-    refuses_password(&host, TARGET);
     host.expect("GET", "/v2/").reply(200, json!({}));
     for (image, repository, version) in
         [(IMAGE, "admin/api", "1"), ("git.example.com/admin/web:2", "admin/web", "2")]
