@@ -537,6 +537,13 @@ async fn a_standby_does_not_follow_where_its_pods_need_a_secret_that_is_gone() {
     {
         assert!(help.contains(step), "{help}");
     }
+
+    let mut state = shop.world.store.state();
+    state.rolled_back.insert("north".to_owned(), 3);
+    shop.world.store.set_state(state);
+    let (holds, detail) = in_step(&shop).await;
+    assert!(!holds && detail.contains(help), "{detail}");
+    assert!(!detail.contains("could not be compared"), "it is known what is wrong: {detail}");
 }
 
 #[tokio::test(start_paused = true)]

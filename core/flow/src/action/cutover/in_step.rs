@@ -153,7 +153,12 @@ async fn compare(session: &Session, instance: &str, way_out: &str) -> Result<Str
     if let Some(name) = revision::to_follow(session, instance).await.map_err(failed)? {
         let of = format!("revision {} of `{}`", name.number, name.instance);
         let restored = rollback::restore(session, instance, &name, PlanOptions::default()).await;
-        let (planned, left) = restored.map_err(failed)?;
+        let (planned, left) = restored.map_err(|error| match &error {
+            FlowError::Diagnostics(found) if found.iter().any(|one| one.code == codes::SECRET_GONE) => {
+                error.with_next_step()
+            }
+            _ => failed(error),
+        })?;
         if planned.plan.is_empty() && !left.is_empty() {
             return Err(other_secrets(&left, instance, &of));
         }
