@@ -303,8 +303,10 @@ fn furnish(root: &Path, run: &Run, number: usize, options: &Options) -> Result<(
         write("etc/systemd/system/containerd.service", "", 0o644)?;
     }
     write("etc/systemd/system.conf.d/box.conf", FRUGAL_GO, 0o644)?;
-    // Debian's first choice takes the client a sixth of a second for each connection.
-    let sshd = format!("Port {}\nKexAlgorithms curve25519-sha256\n", options.ssh_port);
+    // Debian's first choice takes the client a sixth of a second for each connection. The second name is the same exchange as
+    // pyinfra knows it, beside which hosts are measured.
+    let sshd =
+        format!("Port {}\nKexAlgorithms curve25519-sha256,curve25519-sha256@libssh.org\n", options.ssh_port);
     write("etc/ssh/sshd_config.d/50-box.conf", &sshd, 0o644)?;
     for home in ["root", "home/ubuntu"] {
         write(&format!("{home}/.ssh/authorized_keys"), &key, 0o600)?;
