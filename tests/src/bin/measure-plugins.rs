@@ -1,5 +1,5 @@
 //! Measures the plugin host inside one process, for `cargo xtask bench plugins`:
-//! seven plugins ready with a cold and a warm cache, one typed call in an open
+//! all plugins ready with a cold and a warm cache, one typed call in an open
 //! instance, and one with an instance of its own, as the engine makes them. Prints
 //! one JSON document; judges nothing.
 #![allow(clippy::print_stdout, reason = "its output is its purpose")]

@@ -20,9 +20,9 @@ pub(super) fn measure() -> Result<Vec<Line>, Failure> {
     let figure =
         |name: &str| answer[name].as_f64().ok_or_else(|| Failure::Holds(format!("no figure `{name}`")));
     Ok(vec![
-        Line::limit("plugins", "seven plugins ready, warm cache", "ms", figure("ready_ms")?, 10.0),
+        Line::limit("plugins", "all plugins ready, warm cache", "ms", figure("ready_ms")?, 10.0),
         Line::limit("plugins", "one plugin call round trip, typed", "us", figure("call_us")?, 10.0),
         Line::info("plugins", "the same with an instance of its own", "us", figure("fresh_us")?),
-        Line::info("plugins", "seven plugins ready, cold cache", "ms", figure("cold_ms")?),
+        Line::info("plugins", "all plugins ready, cold cache", "ms", figure("cold_ms")?),
     ])
 }
