@@ -59,6 +59,23 @@ async fn the_session_writes_through_the_store_that_was_put_around_its_own() {
     assert!(Arc::ptr_eq(&app.session.ports.store, &other));
 }
 
+#[tokio::test]
+async fn a_state_is_shared_only_until_somebody_else_writes_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let app = wire(load(folder.path()), Scope::Clusters, Options::new("me@here")).await.unwrap();
+    let theirs =
+        honey_state::Store::local(&folder.path().join(".honey"), honey_state::Options::new("you@there"))
+            .unwrap();
+    let mut state = honey_model::State::empty("shop");
+    theirs.save(&mut state).await.unwrap();
+    let first = app.session.shared_state().await.unwrap();
+    assert!(Arc::ptr_eq(&first, &app.session.shared_state().await.unwrap()));
+
+    state.active = honey_model::Active::Instance { name: "other".to_owned(), epoch: 1 };
+    theirs.save(&mut state).await.unwrap();
+    assert_eq!(*app.session.shared_state().await.unwrap(), state);
+}
+
 /// No Secret of the cluster has it.
 #[tokio::test]
 async fn a_secret_of_the_project_is_masked_in_what_is_quoted_of_a_cluster() {

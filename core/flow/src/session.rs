@@ -81,8 +81,8 @@ pub struct Session {
     pub(crate) is_offline: bool,
     /// What stands for the state, where it was read once for many questions.
     pub(crate) read: Option<Arc<State>>,
-    /// The state that was parsed last, where it is looked at several times in a row.
-    pub(crate) parsed: Option<Arc<Parsed>>,
+    /// What [`Self::shared_state`] gave last.
+    pub(crate) parsed: Arc<Parsed>,
 }
 
 impl Session {
@@ -116,7 +116,7 @@ impl Session {
             believed: Arc::default(),
             is_offline: false,
             read: None,
-            parsed: None,
+            parsed: Arc::default(),
         }
     }
 
@@ -252,14 +252,16 @@ impl Session {
         Ok(self.as_loaded(self.ports.store.load().await?))
     }
 
-    /// The same for who only looks at it. The store is asked just as often; in a session that is [`Self::remembering`], a
-    /// document that is the same as the last time is not parsed again.
-    pub(crate) async fn shared_state(&self) -> Result<Arc<State>, Fault> {
+    /// The same for who only looks at it. The store is asked each time, but a document that is byte for byte the one of the last
+    /// call is not parsed again.
+    ///
+    /// # Errors
+    /// Where the state cannot be read.
+    pub async fn shared_state(&self) -> Result<Arc<State>, Fault> {
         if let Some(state) = &self.read {
             return Ok(Arc::clone(state));
         }
-        let Some(parsed) = &self.parsed else { return self.state().await.map(Arc::new) };
-        let last = parsed.lock().await.clone();
+        let last = self.parsed.lock().await.clone();
         let known = last.as_ref().map(|(digest, _)| digest);
         let reloaded = self.ports.store.reload(known).await?;
         match (reloaded, last) {
@@ -267,15 +269,10 @@ impl Session {
             (Reloaded::Same, None) => self.state().await.map(Arc::new),
             (Reloaded::Read { state, digest }, _) => {
                 let state = Arc::new(self.as_loaded(state.map(|state| *state)));
-                *parsed.lock().await = digest.map(|digest| (digest, Arc::clone(&state)));
+                *self.parsed.lock().await = digest.map(|digest| (digest, Arc::clone(&state)));
                 Ok(state)
             }
         }
-    }
-
-    /// The same surroundings, which keep in memory what [`Self::shared_state`] gave last.
-    pub(crate) fn remembering(&self) -> Self {
-        Self { parsed: Some(Arc::default()), ..self.clone() }
     }
 
     /// What the store gave, as every reader gets it.

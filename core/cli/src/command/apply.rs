@@ -199,7 +199,7 @@ pub(crate) async fn ended(
     result: Result<Applied, FlowError>,
 ) -> Result<(Summary, Option<Failure>), Failure> {
     let record = wired.view.finish();
-    let state = wired.session.state().await?;
+    let state = wired.session.shared_state().await?;
     let (how, instance, next) = match &result {
         Ok(applied) => (RunResult::Done, applied.instance.clone(), None),
         Err(FlowError::Stopped(applied)) => {

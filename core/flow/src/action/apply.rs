@@ -87,8 +87,6 @@ pub async fn run(
 
 /// Does what the journal leaves to do, and records what came of it, however it ended.
 async fn finish(session: &Session, begun: Begun<'_>) -> Result<Applied, FlowError> {
-    // After the second plan one step after another looks at the state, which has seldom changed in between.
-    let session = &Box::new(session.remembering());
     let record = RunRecord::of(&begun.plan);
     let ended = Box::pin(change(session, begun)).await;
     let revision = record.keep_revision(session, &ended).await;
