@@ -56,7 +56,15 @@ pub struct Resource {
 impl Resource {
     /// Everything this resource waits for: `after` and the references in `desired`, sorted, no doubles.
     pub fn dependencies(&self) -> Vec<Address> {
-        let mut all = self.after.clone();
+        self.references_with(self.after.clone())
+    }
+
+    /// Those of them whose outputs stand in `desired`, sorted, no doubles.
+    pub fn references(&self) -> Vec<Address> {
+        self.references_with(Vec::new())
+    }
+
+    fn references_with(&self, mut all: Vec<Address>) -> Vec<Address> {
         crate::value::visit_references(&self.desired, &mut |reference| all.push(reference.address));
         all.sort();
         all.dedup();

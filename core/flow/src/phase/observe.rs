@@ -146,7 +146,7 @@ impl<'a> Run<'a> {
         loop {
             while let Some(at) = ready.pop() {
                 let wanted = wanted[at as usize];
-                let referred = referred_to(wanted);
+                let referred = wanted.references();
                 match self.known_now(wanted, &referred) {
                     Some(observation) => {
                         let address = wanted.address.clone();
@@ -282,15 +282,6 @@ impl<'a> Run<'a> {
             Settled { address, observation, desired: None, diagnostics: Vec::new() }
         })
     }
-}
-
-/// Whose outputs stand in what is wanted: sorted, each once.
-fn referred_to(wanted: &Resource) -> Vec<Address> {
-    let mut all = Vec::new();
-    value::visit_references(&wanted.desired, &mut |reference| all.push(reference.address));
-    all.sort();
-    all.dedup();
-    all
 }
 
 struct Reading {

@@ -144,8 +144,8 @@ async fn unattended() -> Rehearsal {
     lab
 }
 
-/// What is told of it while it has so many pods, and cannot make more for this reason.
-async fn told(lab: &Rehearsal, pods: u32, why: &str) -> String {
+/// Its message while it has so many pods, and cannot make more for this reason.
+async fn progress_message(lab: &Rehearsal, pods: u32, why: &str) -> String {
     let name = deployment_name("api");
     let failure =
         json!({"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": why});
@@ -161,15 +161,15 @@ async fn told(lab: &Rehearsal, pods: u32, why: &str) -> String {
 #[tokio::test]
 async fn a_message_is_masked_once_and_a_new_one_by_the_secrets_of_now() {
     let lab = unattended().await;
-    let first = told(&lab, 1, URL).await;
+    let first = progress_message(&lab, 1, URL).await;
     assert!(first.contains("FailedCreate: ****"), "{first}");
     let mut later = secret();
     later["data"]["TOKEN"] = json!(STANDARD.encode("canary-of-later"));
     lab.apply(&later).await.unwrap();
-    let new = told(&lab, 1, "bad canary-of-later").await;
+    let new = progress_message(&lab, 1, "bad canary-of-later").await;
     assert!(new.contains("bad ****"), "{new}");
     lab.lab.script_api(refusal("GET", "forbidden".into()));
-    let again = told(&lab, 2, URL).await;
+    let again = progress_message(&lab, 2, URL).await;
     assert!(again != first && again.contains("FailedCreate: ****"), "nothing is listed for it: {again}");
 }
 
@@ -179,7 +179,7 @@ async fn a_listing_that_failed_is_not_repeated_at_each_look() {
     lab.lab.script_api(ApiFault { times: 1, ..refusal("GET", "forbidden".into()) });
     let mut all = Vec::new();
     for _ in 0..20 {
-        all.push(told(&lab, 1, URL).await);
+        all.push(progress_message(&lab, 1, URL).await);
     }
     assert!(all[..10].iter().all(|one| one.contains("not shown")), "{all:#?}");
     assert!(all[19].contains("FailedCreate: ****"), "{all:#?}");
