@@ -8,12 +8,15 @@ use std::{
 };
 
 use clap::{
-    Arg, CommandFactory as _, FromArgMatches as _, Parser,
+    Arg, Args as _, CommandFactory as _, FromArgMatches as _, Parser,
     builder::{PathBufValueParser, TypedValueParser as _},
 };
 use honey_reach::path_of;
 
-use crate::{command::Command, global::Global};
+use crate::{
+    command::{self, Command},
+    global::Global,
+};
 
 /// Build k3s clusters on any VPS host, deploy a stack, move traffic between them.
 ///
@@ -40,18 +43,27 @@ impl Arguments {
     /// # Errors
     /// What there is to say instead of running: a mistake, help, the version.
     pub(crate) fn read(words: &[OsString]) -> Result<Self, clap::Error> {
-        let mut line = Self::command();
-        // It goes through every command, and nearly every line does without.
-        if words.iter().any(|word| word.as_encoded_bytes().contains(&b'~')) {
-            line = with_home(line);
-        }
-        let mut found = line.try_get_matches_from_mut(words)?;
-        let mut arguments =
-            Self::from_arg_matches_mut(&mut found).map_err(|error| error.format(&mut line))?;
+        let mut arguments = Self::ordinary(words).map_or_else(|| Self::with_whole_definition(words), Ok)?;
         if !arguments.global.set.is_empty() {
             arguments.global.set = settings(words)?;
         }
         Ok(arguments)
+    }
+
+    /// A line that runs a command and has no `~`, read with the definition of that command alone: to define them all is a
+    /// tenth of the time that a short one takes.
+    fn ordinary(words: &[OsString]) -> Option<Self> {
+        if words.iter().any(|word| word.as_encoded_bytes().contains(&b'~')) {
+            return None;
+        }
+        let line = clap::Command::new("honey").disable_help_subcommand(true).subcommands(command::deferred());
+        Self::from_arg_matches_mut(&mut Global::augment_args(line).try_get_matches_from(words).ok()?).ok()
+    }
+
+    fn with_whole_definition(words: &[OsString]) -> Result<Self, clap::Error> {
+        let mut line = with_home(Self::command());
+        let mut found = line.try_get_matches_from_mut(words)?;
+        Self::from_arg_matches_mut(&mut found).map_err(|error| error.format(&mut line))
     }
 }
 
@@ -129,6 +141,23 @@ mod tests {
             let set = super::Arguments::read(&words).unwrap().global.set;
             assert_eq!(set.into_iter().map(|(path, _)| path).collect::<String>(), settings, "{line}");
         }
+    }
+
+    #[test]
+    fn a_command_that_is_defined_alone_is_the_one_that_help_describes() {
+        let described = |mut line: clap::Command| {
+            line.build();
+            let help = |command: &mut clap::Command| command.render_long_help().to_string();
+            line.get_subcommands_mut().map(help).collect::<Vec<_>>()
+        };
+        let line = clap::Command::new("honey").disable_help_subcommand(true).max_term_width(100);
+        let alone = <super::Global as clap::Args>::augment_args(line.subcommands(super::command::deferred()));
+        assert_eq!(described(alone), described(super::Arguments::command()));
+        let words = ["honey", "--json", "node", "list", "-v"].map(OsString::from);
+        assert!(
+            super::Arguments::ordinary(&words)
+                .is_some_and(|read| read.global.json && read.global.verbose == 1)
+        );
     }
 
     #[test]

@@ -45,108 +45,81 @@ pub(crate) mod validate;
 pub(crate) mod verify;
 pub(crate) mod version;
 
-use clap::Subcommand;
+use clap::{Args as _, Subcommand};
 
 use crate::{
     context::Context,
     failure::{Exit, Failure},
 };
 
-/// What to do.
-#[derive(Subcommand)]
-pub(crate) enum Command {
-    Init(init::Arguments),
-    Validate(validate::Arguments),
-    Doctor(doctor::Arguments),
-    Cost(cost::Arguments),
-    Build(build::Arguments),
-    Plan(plan::Arguments),
-    Apply(apply::Arguments),
-    Adopt(adopt::Arguments),
-    Status(status::Arguments),
-    Verify(verify::Arguments),
-    History(history::Arguments),
-    Diff(diff::Arguments),
-    Rollback(rollback::Arguments),
-    Logs(logs::Arguments),
-    Events(events::Arguments),
-    Exec(exec::Arguments),
-    Restart(restart::Arguments),
-    Scale(scale::Arguments),
-    Open(open::Arguments),
-    Ssh(ssh::Arguments),
-    Kubectl(kubectl::Arguments),
-    Kubeconfig(kubeconfig::Arguments),
-    Stack(stack::Arguments),
-    Node(node::Arguments),
-    Etcd(etcd::Arguments),
-    State(state::Arguments),
-    Lock(lock::Arguments),
-    Secrets(secrets::Arguments),
-    Sync(sync::Arguments),
-    Readiness(readiness::Arguments),
-    Rehearse(rehearse::Arguments),
-    Cutover(cutover::Arguments),
-    Failover(failover::Arguments),
-    Dns(dns::Arguments),
-    Destroy(destroy::Arguments),
-    Plugin(plugin::Arguments),
-    Auth(auth::Arguments),
-    #[cfg(feature = "lab")]
-    Lab(lab::Arguments),
-    Help(help::Arguments),
-    Explain(explain::Arguments),
-    Completions(completions::Arguments),
-    Man(man::Arguments),
-    Version(version::Arguments),
+/// Makes of the list below all that has a line for each command. A command is named as its module is.
+macro_rules! commands {
+    ($($(#[$condition:meta])? $variant:ident($module:ident),)*) => {
+        /// What to do.
+        #[derive(Subcommand)]
+        pub(crate) enum Command {
+            $($(#[$condition])? $variant($module::Arguments),)*
+        }
+
+        /// Runs one command.
+        pub(crate) fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
+            match command {
+                $($(#[$condition])? Command::$variant(arguments) => $module::run(context, &arguments),)*
+            }
+        }
+
+        /// Every command by name, its arguments defined only when a line names it. Of no use for help: descriptions come
+        /// with the arguments.
+        pub(crate) fn deferred() -> Vec<clap::Command> {
+            vec![$($(#[$condition])? clap::Command::new(stringify!($module)).defer($module::Arguments::augment_args),)*]
+        }
+    };
 }
 
-/// Runs one command.
-pub(crate) fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
-    match command {
-        Command::Init(arguments) => init::run(context, &arguments),
-        Command::Validate(arguments) => validate::run(context, &arguments),
-        Command::Doctor(arguments) => doctor::run(context, &arguments),
-        Command::Cost(arguments) => cost::run(context, &arguments),
-        Command::Build(arguments) => build::run(context, &arguments),
-        Command::Plan(arguments) => plan::run(context, &arguments),
-        Command::Apply(arguments) => apply::run(context, &arguments),
-        Command::Adopt(arguments) => adopt::run(context, &arguments),
-        Command::Status(arguments) => status::run(context, &arguments),
-        Command::Verify(arguments) => verify::run(context, &arguments),
-        Command::History(arguments) => history::run(context, &arguments),
-        Command::Diff(arguments) => diff::run(context, &arguments),
-        Command::Rollback(arguments) => rollback::run(context, &arguments),
-        Command::Logs(arguments) => logs::run(context, &arguments),
-        Command::Events(arguments) => events::run(context, &arguments),
-        Command::Exec(arguments) => exec::run(context, &arguments),
-        Command::Restart(arguments) => restart::run(context, &arguments),
-        Command::Scale(arguments) => scale::run(context, &arguments),
-        Command::Open(arguments) => open::run(context, &arguments),
-        Command::Ssh(arguments) => ssh::run(context, &arguments),
-        Command::Kubectl(arguments) => kubectl::run(context, &arguments),
-        Command::Kubeconfig(arguments) => kubeconfig::run(context, &arguments),
-        Command::Stack(arguments) => stack::run(context, &arguments),
-        Command::Node(arguments) => node::run(context, &arguments),
-        Command::Etcd(arguments) => etcd::run(context, &arguments),
-        Command::State(arguments) => state::run(context, &arguments),
-        Command::Lock(arguments) => lock::run(context, &arguments),
-        Command::Secrets(arguments) => secrets::run(context, &arguments),
-        Command::Sync(arguments) => sync::run(context, &arguments),
-        Command::Readiness(arguments) => readiness::run(context, &arguments),
-        Command::Rehearse(arguments) => rehearse::run(context, &arguments),
-        Command::Cutover(arguments) => cutover::run(context, &arguments),
-        Command::Failover(arguments) => failover::run(context, &arguments),
-        Command::Dns(arguments) => dns::run(context, &arguments),
-        Command::Destroy(arguments) => destroy::run(context, &arguments),
-        Command::Plugin(arguments) => plugin::run(context, &arguments),
-        Command::Auth(arguments) => auth::run(context, &arguments),
-        #[cfg(feature = "lab")]
-        Command::Lab(arguments) => lab::run(context, &arguments),
-        Command::Help(arguments) => help::run(context, &arguments),
-        Command::Explain(arguments) => explain::run(context, &arguments),
-        Command::Completions(arguments) => completions::run(context, &arguments),
-        Command::Man(arguments) => man::run(context, &arguments),
-        Command::Version(arguments) => version::run(context, &arguments),
-    }
+// In the order of `honey --help`.
+commands! {
+    Init(init),
+    Validate(validate),
+    Doctor(doctor),
+    Cost(cost),
+    Build(build),
+    Plan(plan),
+    Apply(apply),
+    Adopt(adopt),
+    Status(status),
+    Verify(verify),
+    History(history),
+    Diff(diff),
+    Rollback(rollback),
+    Logs(logs),
+    Events(events),
+    Exec(exec),
+    Restart(restart),
+    Scale(scale),
+    Open(open),
+    Ssh(ssh),
+    Kubectl(kubectl),
+    Kubeconfig(kubeconfig),
+    Stack(stack),
+    Node(node),
+    Etcd(etcd),
+    State(state),
+    Lock(lock),
+    Secrets(secrets),
+    Sync(sync),
+    Readiness(readiness),
+    Rehearse(rehearse),
+    Cutover(cutover),
+    Failover(failover),
+    Dns(dns),
+    Destroy(destroy),
+    Plugin(plugin),
+    Auth(auth),
+    #[cfg(feature = "lab")]
+    Lab(lab),
+    Help(help),
+    Explain(explain),
+    Completions(completions),
+    Man(man),
+    Version(version),
 }
