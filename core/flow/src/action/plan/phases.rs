@@ -188,7 +188,8 @@ impl<'a> Phases<'a> {
         keep_servers(&schemas, instance, desired, observed, state, options)
     }
 
-    /// Refuses a plan that replaces a machine which cannot be made anew, and a part that starts a singleton beside another one.
+    /// Refuses a plan that replaces a machine which cannot be made anew, one that starts a singleton where the others
+    /// could not be listed, and a part that starts one beside another.
     pub(super) async fn check_operations(
         self,
         plan: &Plan,
@@ -207,6 +208,9 @@ impl<'a> Phases<'a> {
             plan.operations.iter().filter(is_anew).map(|operation| operation.address.clone()).collect();
         for machine in &anew {
             prepare::can_be_made_anew(session, instance, machine).await?;
+        }
+        if let Some(finding) = succession::refuse_unlisted(live, &plan.operations) {
+            return Err(FlowError::refused(finding));
         }
         if let Some(finding) = part.and_then(|_| succession::beside(live, desired, &plan.operations)) {
             return Err(FlowError::refused(finding));

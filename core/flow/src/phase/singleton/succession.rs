@@ -10,7 +10,7 @@ use honey_lowering::{
 };
 use honey_model::{
     Address, Desired, Diagnostic, Fault, Found, Observation, Observed, Record, Resource, State, codes,
-    kube_object,
+    kube_object, text::visible,
 };
 use honey_plan::{Operation, Part};
 use honey_rules::singleton::{is_marked, is_running, runs};
@@ -21,28 +21,38 @@ use crate::{Session, epoch::starts_one};
 /// Kinds of which honey makes singletons.
 const KINDS: &[(&str, &str)] =
     &[("apps/v1", "Deployment"), ("apps/v1", "StatefulSet"), ("batch/v1", "CronJob")];
-/// A cluster that does not answer is reported by whoever has to look at it.
+/// A cluster that does not answer is reported by whoever has to look at it, or would start a singleton there.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// What runs in a cluster, by the address that honey gives it.
-pub(crate) type Live = BTreeMap<Address, Found>;
+/// What a cluster says of its singletons.
+#[derive(Default)]
+pub(crate) struct Live {
+    /// Those that run, by the address that honey gives them.
+    running: BTreeMap<Address, Found>,
+    /// Why it did not list them: then any may run.
+    unlisted: Option<String>,
+}
 
-/// Singletons that run in the instance's cluster and that honey applied. Empty where there is no cluster, or
-/// none that answers.
+/// Singletons that run in the instance's cluster and that honey applied. None where there is no cluster, or
+/// it does not list them: see [`refuse_unlisted`].
 pub(crate) async fn live(session: &Session, instance: &str, state: &State, observed: &Observed) -> Live {
     // Values and shared things alone belong to no instance.
     if instance.is_empty() {
-        return Live::new();
+        return Live::default();
     }
     let access = kubeconfig_address(instance);
     if !state.resources.contains_key(&access) && observed.found(&access).is_none() {
-        return Live::new();
+        return Live::default();
     }
-    let asked = tokio::time::timeout(LIMIT, ask(session, instance));
-    asked.await.ok().and_then(Result::ok).unwrap_or_default()
+    let why = match tokio::time::timeout(LIMIT, ask(session, instance)).await {
+        Ok(Ok(running)) => return Live { running, unlisted: None },
+        Ok(Err(fault)) => fault.to_string(),
+        Err(_) => format!("no answer within {} s", LIMIT.as_secs()),
+    };
+    Live { running: BTreeMap::new(), unlisted: Some(why) }
 }
 
-async fn ask(session: &Session, instance: &str) -> Result<Live, Fault> {
+async fn ask(session: &Session, instance: &str) -> Result<BTreeMap<Address, Found>, Fault> {
     let kubeconfig = kubeconfig_secret(instance);
     let cluster = session.cluster(instance).await?;
     let context = session.reading(&kubeconfig_address(instance));
@@ -65,13 +75,13 @@ pub(crate) fn recall<'a>(
             && !state.resources.contains_key(*address)
             && part.is_none_or(|part| part.selection().selects(address))
     };
-    let forgotten: Vec<&Address> = live.keys().filter(forgotten).collect();
+    let forgotten: Vec<&Address> = live.running.keys().filter(forgotten).collect();
     if forgotten.is_empty() {
         return state;
     }
     let mut state = state.into_owned();
     for address in forgotten {
-        let found = live[address].clone();
+        let found = live.running[address].clone();
         let record = Record::of_found(KUBE_OBJECT, DRIVER, &found, vec![kubeconfig_address(instance)]);
         state.resources.insert(address.clone(), record);
         observed.resources.insert(address.clone(), Observation::Found(Box::new(found)));
@@ -112,6 +122,22 @@ pub(crate) fn after_the_guard(instance: &str, desired: &mut Desired, state: &Sta
     }
 }
 
+/// Refuses to start a singleton in a cluster that answered for it and did not list the others. One that could not be looked
+/// for is no such start: its cluster, or the access to that, is still to be made.
+pub(crate) fn refuse_unlisted(live: &Live, operations: &[Operation]) -> Option<Diagnostic> {
+    let why = live.unlisted.as_deref()?;
+    let started = operations.iter().find(|one| starts_one(one) && !one.is_unobserved())?;
+    let text = format!(
+        "the singletons of `{}` could not be listed, so {} might start beside one that is not wanted any more: {}",
+        started.address.scope(),
+        started.address,
+        visible(why, 300)
+    );
+    let help = "run the same command again; if the cluster still does not list its Deployments, StatefulSets and CronJobs, \
+                `honey status` shows what is wrong there";
+    Some(Diagnostic::error(codes::NOT_OBSERVABLE, text).with_help(help))
+}
+
 /// What would run beside a singleton that a part of the plan starts, because the rest of the plan removes it.
 pub(crate) fn beside<'a>(
     live: &Live,
@@ -122,7 +148,8 @@ pub(crate) fn beside<'a>(
     let removed = |address: &Address| {
         operations.clone().into_iter().any(|one| one.address == *address && one.desired.is_none())
     };
-    let stays = live.keys().find(|address| !desired.resources.contains_key(*address) && !removed(address))?;
+    let stays =
+        live.running.keys().find(|address| !desired.resources.contains_key(*address) && !removed(address))?;
     let text =
         format!("{stays} is not wanted any more and still runs: {} would run beside it", started.address);
     Some(
@@ -136,9 +163,10 @@ mod tests {
     use std::borrow::Cow;
 
     use honey_model::{Address, Desired, Found, Lifecycle, Observed, Ownership, Resource, State};
+    use honey_plan::{Action, Operation, Reason};
     use serde_json::{Value, json};
 
-    use super::{Live, one_after_another, recall};
+    use super::{Live, one_after_another, recall, refuse_unlisted};
 
     fn worker(name: &str, replicas: u64) -> (Address, Value) {
         let object = json!({"kind": "Deployment", "spec": {"replicas": replicas}});
@@ -165,12 +193,13 @@ mod tests {
 
     #[test]
     fn what_the_state_forgot_is_recalled_and_ends_before_the_new_one_starts() {
-        let live: Live = ["old", "new"]
+        let running = ["old", "new"]
             .map(|name| {
                 let (address, attributes) = worker(name, 1);
                 (address, Found::new(name, attributes, json!({}), Ownership::Ours))
             })
             .into();
+        let live = Live { running, unlisted: None };
         let empty = State::empty("l");
         let (mut desired, mut observed) = (wanted("new", 1), Observed::default());
         let state = recall(&live, "north", &desired, None, Cow::Borrowed(&empty), &mut observed);
@@ -182,5 +211,20 @@ mod tests {
         let mut resting = wanted("new", 0);
         one_after_another("north", &mut resting, &state);
         assert!(resting.resources[&new].instead_of.is_empty(), "a standby starts none");
+    }
+
+    #[test]
+    fn a_listing_that_failed_is_in_the_way_only_of_a_start_in_a_cluster_that_answered() {
+        let unlisted = Live { unlisted: Some("no answer".to_owned()), ..Live::default() };
+        let is_refused = |live: &Live, replicas: u64, reason: Reason| {
+            let (address, desired) = worker("new", replicas);
+            let made = Operation::new(address, "kube-object", "honey", Action::Create);
+            let made = Operation { desired: Some(desired), reasons: vec![reason], ..made };
+            refuse_unlisted(live, &[made]).is_some()
+        };
+        assert!(is_refused(&unlisted, 1, Reason::Absent));
+        assert!(!is_refused(&Live::default(), 1, Reason::Absent));
+        assert!(!is_refused(&unlisted, 0, Reason::Absent), "a standby starts none");
+        assert!(!is_refused(&unlisted, 1, Reason::Unobserved { until: Vec::new() }), "it is built anew");
     }
 }
