@@ -166,6 +166,21 @@ pub async fn objection(session: &Session, state: &State, instance: &str) -> Opti
     found.into_iter().find(|finding| finding.severity == Severity::Error)
 }
 
+/// The same for a move, by what every instance but its two ends says: its own steps see to those. Nobody is asked where
+/// there is no third one.
+pub(crate) async fn objection_to_move(
+    session: &Session,
+    state: &State,
+    from: &str,
+    to: &str,
+) -> Option<Diagnostic> {
+    let mut others = session.instances(state);
+    others.retain(|name| name != from && name != to);
+    let answers = ask_these(session, state, others).await;
+    let found = judge(&state.active, from, &answers, session.off());
+    found.into_iter().find(|finding| finding.severity == Severity::Error)
+}
+
 /// Writes who is active, also over a record that somebody damaged, and closes the guard of every other instance: a start
 /// that was held up since before would pass it. For recovery alone.
 ///

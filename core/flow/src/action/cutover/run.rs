@@ -33,7 +33,8 @@ const ABORTED: &str = "taken back with `honey cutover --abort`";
 ///
 /// # Errors
 /// HNY0817 where the active role has moved since the plan, HNY0213 where its singletons are others by now, HNY0825 where the source
-/// of a failover answers again; HNY0383 where another run is unfinished; HNY0887 where jobs of the source are. `Suspended`
+/// of a failover answers again; HNY0383 where another run is unfinished; HNY0887 where jobs of the source are. HNY0870 to
+/// HNY0872 where a third instance knows of a newer active one by now, runs a singleton or does not answer. `Suspended`
 /// where [`resume`] or [`abort`] has to end it.
 pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Result<CutoverOutcome, FlowError> {
     let lock = session.ports.store.lock("cutover").await?;
@@ -57,6 +58,10 @@ pub async fn run(session: &Session, plan: &CutoverPlan, run_name: &str) -> Resul
         }
         // Somebody has read the plan, for as long as that takes.
         refuse_other_singletons(&state, &plan)?;
+        if let Some(finding) = Box::pin(epoch::objection_to_move(session, &state, &plan.from, &plan.to)).await
+        {
+            return Err(FlowError::refused(finding));
+        }
         if plan.source == Source::Silent {
             alive::refuse_returned(session, &plan.from, &plan.to).await?;
             plan.confirmed_off = set_aside(session, lock.as_ref(), &plan.from).await?;
