@@ -245,3 +245,6 @@ impl From<Refusal> for Fault {
         refusal.fault
     }
 }
+
+#[cfg(test)]
+mod tests;
