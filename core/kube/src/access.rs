@@ -94,6 +94,14 @@ impl<'a> Call<'a> {
     pub(crate) fn merge(what: impl Into<String>, path: &'a str, patch: &Value) -> Self {
         Self::send(what, Method::PATCH, path, "application/merge-patch+json", patch)
     }
+
+    /// Its answer as JSON.
+    pub(crate) fn parsed(&self, answer: &str) -> Result<Value, Refusal> {
+        serde_json::from_str(answer).map_err(|error| {
+            let message = format!("{}: the API's answer is not JSON: {error}", self.what);
+            Refusal { fault: Fault::new(FaultClass::Malformed, fault::MALFORMED, message), error: None }
+        })
+    }
 }
 
 impl Access {
@@ -128,11 +136,7 @@ impl Access {
 
     /// The answer as JSON.
     pub(crate) async fn json(&self, context: &CallContext, call: &Call<'_>) -> Result<Value, Refusal> {
-        let text = self.text(context, call).await?;
-        serde_json::from_str(&text).map_err(|error| {
-            let message = format!("{}: the API's answer is not JSON: {error}", call.what);
-            Refusal { fault: Fault::new(FaultClass::Malformed, fault::MALFORMED, message), error: None }
-        })
+        call.parsed(&self.text(context, call).await?)
     }
 
     /// The answer as JSON, `None` for 404.

@@ -7,7 +7,10 @@ use honey_model::{
     text::{listed, visible},
 };
 use honey_ports::cluster::FieldOwner;
+use http_body_util::LengthLimitError;
 use kube::core::Status;
+
+use crate::client::LARGEST_ANSWER;
 
 /// No server answered.
 pub(crate) const UNREACHABLE: Code = honey_ports::cluster::UNREACHABLE;
@@ -86,6 +89,7 @@ pub(crate) fn from_kube(what: &str, error: &kube::Error) -> Fault {
             format!("{what}: the kubeconfig's certificates cannot be used: {}", printable(&chain(error))),
         )
         .with_help("fetch the kubeconfig from the cluster again: `honey apply` does it"),
+        other if is_too_large(other) => too_large(what, &format!("{} MiB", LARGEST_ANSWER >> 20)),
         other => from_transport(what, other),
     }
 }
@@ -99,6 +103,17 @@ pub(crate) fn is_elsewhere(error: &kube::Error) -> bool {
 /// Whether the request found no API.
 pub(crate) fn is_transport(error: &kube::Error) -> bool {
     matches!(error, kube::Error::HyperError(_) | kube::Error::Service(_) | kube::Error::ReadEvents(_))
+        && !is_too_large(error)
+}
+
+fn is_too_large(error: &kube::Error) -> bool {
+    matches!(error, kube::Error::Service(cause) if cause.is::<LengthLimitError>())
+}
+
+/// The API says more than is read. Asked again, it would say the same.
+pub(crate) fn too_large(what: &str, most: &str) -> Fault {
+    Fault::new(FaultClass::Malformed, MALFORMED, format!("{what}: the API's answer has more than {most}"))
+        .with_help("delete objects of this kind that nobody needs; if there are few, check what answers at this address")
 }
 
 fn chain(error: &dyn Error) -> String {

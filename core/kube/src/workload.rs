@@ -14,6 +14,13 @@ use crate::{
     fault,
 };
 
+/// So many objects are asked for at a time.
+const PAGE: usize = 500;
+/// So much is read of one list, in pages, objects and bytes. Kubernetes is made for 150 000 pods at most.
+const MOST_PAGES: usize = 1000;
+const MOST_ITEMS: usize = MOST_PAGES * PAGE;
+const LARGEST_LIST: usize = 1 << 30;
+
 /// Sets the replicas through the scale subresource.
 pub(crate) async fn scale(
     access: &Access,
@@ -169,17 +176,18 @@ pub(crate) fn selects(selector: &Value, labels: &Value) -> bool {
         })
 }
 
-/// Every object of a list, page by page.
+/// Every object of a list, page by page. One that is too long is a fault, never a part of it.
 pub(crate) async fn list(
     access: &Access,
     context: &CallContext,
     path: &str,
     selector: &str,
 ) -> Result<Vec<Value>, Fault> {
-    const PAGE: usize = 500;
+    let what = format!("cannot list {}", fault::printable(path));
     let mut items = Vec::new();
     let mut token = String::new();
-    loop {
+    let mut bytes = 0_usize;
+    for _ in 0..MOST_PAGES {
         let mut full = format!("{path}?limit={PAGE}");
         if !selector.is_empty() {
             full.push_str(&format!("&labelSelector={}", segment(selector)));
@@ -187,12 +195,22 @@ pub(crate) async fn list(
         if !token.is_empty() {
             full.push_str(&format!("&continue={}", segment(&token)));
         }
-        let call = Call::get(format!("cannot list {}", fault::printable(path)), &full);
-        let mut page = access.json(context, &call).await?;
+        let call = Call::get(what.as_str(), &full);
+        let text = access.text(context, &call).await?;
+        let mut page = call.parsed(&text)?;
         let (api_version, kind) = (page["apiVersion"].clone(), page["kind"].as_str().unwrap_or_default());
         let kind = kind.strip_suffix("List").unwrap_or(kind).to_owned();
         // Taken, not copied: a page may be megabytes.
         let mut listed = page.get_mut("items").map(Value::take).unwrap_or_default();
+        let count = listed.as_array().map_or(0, Vec::len);
+        if items.len() + count > MOST_ITEMS {
+            return Err(fault::too_large(&what, &format!("{MOST_ITEMS} objects")));
+        }
+        let types = count.saturating_mul(api_version.to_string().len() + kind.len());
+        bytes = bytes.saturating_add(text.len()).saturating_add(types);
+        if bytes > LARGEST_LIST {
+            return Err(fault::too_large(&what, &format!("{} MiB", LARGEST_LIST >> 20)));
+        }
         for item in listed.as_array_mut().into_iter().flatten() {
             let mut item = item.take();
             // Items of a list come without their type.
@@ -207,6 +225,7 @@ pub(crate) async fn list(
             return Ok(items);
         }
     }
+    Err(fault::too_large(&what, &format!("{MOST_PAGES} pages")))
 }
 
 #[cfg(test)]
