@@ -127,3 +127,24 @@ async fn one_that_is_done_does_not_run_again_for_the_secrets_that_it_would_pull_
         assert_eq!(found.attributes == desired, stays, "{condition}: {}", found.attributes);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn why_one_that_failed_is_replaced_has_no_secret() {
+    let shop = Shop::new(1);
+    let north = shop.cluster("north");
+    north.put(&json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "login", "namespace": "shop" },
+        "stringData": { "PASSWORD": "canary" },
+    }));
+    let mut failed = job("next");
+    failed["status"] =
+        json!({ "conditions": [{ "type": "Failed", "status": "True", "message": "bad canary" }] });
+    north.put(&failed);
+    let desired =
+        json!({ "kubeconfig": kubeconfig_secret("north"), "object": job("next"), "instance": "north" });
+    let target = Target { kind: KUBE_OBJECT, id: Some("applied"), desired: Some(&desired), recorded: None };
+    let driver = HoneyDriver::new(&shop.world.ports());
+    let found =
+        driver.read(&context(&["north", "kube", "shop", "Job", "next"]), target).await.unwrap().unwrap();
+    assert_eq!(found.replace.as_deref(), Some("it failed (bad ****)"));
+}

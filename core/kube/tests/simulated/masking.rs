@@ -118,6 +118,21 @@ async fn a_status_has_no_secret() {
 }
 
 #[tokio::test]
+async fn the_last_word_about_a_job_that_is_gone_has_no_secret() {
+    let lab = rehearse().await;
+    lab.apply(&secret()).await.unwrap();
+    let event = json!({
+        "apiVersion": "v1", "kind": "Event", "metadata": {"name": "migrate.1", "namespace": "honeydue"},
+        "involvedObject": {"kind": "Job", "name": "migrate", "namespace": "honeydue"},
+        "type": "Warning", "reason": "BackoffLimitExceeded", "message": format!("cannot open {URL}"),
+    });
+    lab.apply(&event).await.unwrap();
+    let message = lab.wait(&object_name(&job("migrate"))).await.unwrap_err().message;
+    assert!(message.contains("failed: BackoffLimitExceeded: cannot open ****"), "{message}");
+    assert!(!message.contains("canary"), "{message}");
+}
+
+#[tokio::test]
 async fn a_full_disk_is_told_though_its_words_are_masked_or_withheld() {
     for is_withheld in [false, true] {
         let lab = rehearse().await;
