@@ -8,7 +8,7 @@ use honey_ports::{
 };
 use serde_json::Value;
 
-use crate::{cluster::KubeCluster, discovery::segment, explain::time_of, workload};
+use crate::{cluster::KubeCluster, discovery::segment, explain::time_of, masking::Purpose, workload};
 
 /// By this event a Job's controller tells that the work is done.
 const DONE: &str = "Completed";
@@ -26,32 +26,35 @@ pub(crate) async fn readiness(cluster: &KubeCluster, context: &CallContext, name
     let namespace = segment(name.namespace.as_deref().unwrap_or("default"));
     let path = format!("/api/v1/namespaces/{namespace}/events");
     let events = workload::list(&cluster.access, context, &path, "").await.unwrap_or_default();
-    ended(&events, &name.name)
+    match given_up(&events, &name.name) {
+        Some(event) => {
+            Readiness::Failed { message: cluster.quote(context, event, Purpose::Verdict, why).await }
+        }
+        None => Readiness::Ready,
+    }
 }
 
-/// The last word counts: an earlier Job may have had the name.
-fn ended(events: &[Value], job: &str) -> Readiness {
+/// The event by which a Job failed. The last word counts: an earlier Job may have had the name.
+fn given_up<'a>(events: &'a [Value], job: &str) -> Option<&'a Value> {
     let tells = |event: &&Value| {
         let (involved, reason) = (&event["involvedObject"], event["reason"].as_str().unwrap_or_default());
         let is_end = reason == DONE || GIVEN_UP.contains(&reason);
         is_end && involved["kind"] == "Job" && involved["name"] == job
     };
     let last = events.iter().filter(tells).max_by_key(|event| time_of(event));
-    match last.filter(|event| event["reason"] != DONE) {
-        Some(event) => {
-            let text = |field: &str| event[field].as_str().unwrap_or_default();
-            Readiness::Failed { message: visible(&format!("{}: {}", text("reason"), text("message")), 300) }
-        }
-        None => Readiness::Ready,
-    }
+    last.filter(|event| event["reason"] != DONE)
+}
+
+fn why(event: &Value) -> String {
+    let text = |field: &str| event[field].as_str().unwrap_or_default();
+    visible(&format!("{}: {}", text("reason"), text("message")), 300)
 }
 
 #[cfg(test)]
 mod tests {
-    use honey_ports::cluster::Readiness;
     use serde_json::{Value, json};
 
-    use super::ended;
+    use super::{given_up, why};
 
     #[test]
     fn the_last_word_about_a_job_says_how_it_ended() {
@@ -61,9 +64,10 @@ mod tests {
             json!({ "involvedObject": involved, "reason": reason, "message": "m", "lastTimestamp": time })
         };
         let exhausted = event("BackoffLimitExceeded", "migrate", 1);
-        let failed = Readiness::Failed { message: "BackoffLimitExceeded: m".to_owned() };
-        assert_eq!(ended(&[exhausted.clone(), event("Completed", "other", 2)], "migrate"), failed);
-        assert_eq!(ended(&[event("Completed", "migrate", 2), exhausted], "migrate"), Readiness::Ready);
-        assert_eq!(ended(&[event("SuccessfulCreate", "migrate", 3)], "migrate"), Readiness::Ready);
+        let ended = |events: &[Value]| given_up(events, "migrate").map(why);
+        let failed = Some("BackoffLimitExceeded: m".to_owned());
+        assert_eq!(ended(&[exhausted.clone(), event("Completed", "other", 2)]), failed);
+        assert_eq!(ended(&[event("Completed", "migrate", 2), exhausted]), None);
+        assert_eq!(ended(&[event("SuccessfulCreate", "migrate", 3)]), None);
     }
 }

@@ -100,7 +100,7 @@ pub(super) fn kept_volumes(live: &Value, wanted: &Value) -> Option<&'static str>
         .then_some("; the volumes that its pods have keep their size: it is changed in their claims")
 }
 
-/// Why a Job failed for good; `None` while it may still complete, or has.
+/// Why a Job failed for good; `None` while it may still complete, or has. Who shows it masks the Job first.
 pub(super) fn failed_job(live: &Value) -> Option<String> {
     if live["kind"] != "Job" {
         return None;

@@ -152,9 +152,8 @@ impl Kind for KubeObject {
         let mut effective = self.effective(context, cluster.as_ref(), &desired, Some(&live), None).await?;
         facts::keep_pulled(&mut effective.object, &live);
         let mut attributes = raw.clone();
-        let mut replace = going(&live)
-            .or_else(|| facts::failed_job(&live))
-            .or_else(|| facts::stays_headless(&live, &desired.object));
+        let failure = why_failed(context, cluster.as_ref(), &live).await;
+        let mut replace = going(&live).or(failure).or_else(|| facts::stays_headless(&live, &desired.object));
         let mut asked = effective.object.clone();
         let earlier = earlier(context, self.connections.store.as_ref(), &live).await?;
         let stays = is_as_applied(&asked, &live) || self.last_applied.left(kubeconfig, &name, &asked, &live);
@@ -485,4 +484,11 @@ async fn identity(context: &CallContext, cluster: &dyn Cluster, object: &Value) 
 
 fn no_cluster() -> Fault {
     Fault::new(FaultClass::Internal, codes::INTERNAL, "an object without its cluster")
+}
+
+/// Why a Job failed for good, without the secrets that its message has. Of any other object the cluster is not asked.
+async fn why_failed(context: &CallContext, cluster: &dyn Cluster, live: &Value) -> Option<String> {
+    facts::failed_job(live)?;
+    let masked = cluster.masked(context, vec![live.clone()]).await;
+    Some(masked.first().and_then(facts::failed_job).unwrap_or_else(|| "it failed".to_owned()))
 }
