@@ -151,7 +151,7 @@ pub(crate) fn outdated(known: &str) -> Fault {
 /// Where the cluster does not answer.
 pub async fn recorded(context: &CallContext, cluster: &dyn Cluster) -> Result<Option<EpochRecord>, Fault> {
     match read(context, cluster).await {
-        Err(fault) if fault.class == FaultClass::Malformed => Ok(None),
+        Err(fault) if fault.code == codes::EPOCH_RECORD_DAMAGED => Ok(None),
         other => other,
     }
 }
