@@ -221,7 +221,7 @@ fn judge(
 mod tests {
     use honey_model::{Address, Outcome};
 
-    use super::judge;
+    use super::{judge, together};
 
     #[test]
     fn what_differs_fails_and_what_nobody_declared_neither_holds_nor_fails() {
@@ -242,5 +242,15 @@ mod tests {
         assert_eq!(missing, (Outcome::Failed, "not as declared: NetworkPolicy/api".to_owned()));
         let both = judge("policies", &["NetworkPolicy"], &[&api, &web], &[&web], &[]);
         assert_eq!(both.text, "not as declared: NetworkPolicy/api; applied and gone: NetworkPolicy/web");
+    }
+
+    #[test]
+    fn what_is_gone_is_named_once_whatever_others_are_called() {
+        let secret = |name: &str| Address::of(&["a", "kube", "shop", "Secret", name]);
+        let (app, longer) = (secret("app"), secret("app-mail"));
+        let gone = |address: &Address| judge("secrets", &["Secret"], &[address], &[address], &[]);
+        let said = |by_plan: &Address, found: &Address| together(gone(by_plan), gone(found)).text;
+        assert_eq!(said(&app, &app), "applied and gone: Secret/app");
+        assert_eq!(said(&longer, &app), "applied and gone: Secret/app-mail; applied and gone: Secret/app");
     }
 }
