@@ -33,6 +33,13 @@ const AT_ONCE: usize = 16;
 const HELP: &str = "`honey plan` shows the difference, `honey apply` makes the cluster as declared";
 const HELP_GONE: &str = "`honey apply` makes again what is gone; `honey plan` shows all that it would do";
 
+/// Whether a cluster has all that is recorded of some kinds.
+struct Presence {
+    check: Check,
+    /// What it lacks; nothing where it could not be asked.
+    gone: Vec<Address>,
+}
+
 /// By a plan in `honey verify`, and by the one that an apply has just made. A status and a move make none: it asks every vendor and
 /// machine, takes the operator's secrets, and finds what is not applied yet. They ask whether all is there that was applied.
 pub(super) async fn checks(
@@ -44,14 +51,14 @@ pub(super) async fn checks(
     let mut checks = match occasion {
         Occasion::Verify => planned(session, state, instance).await,
         Occasion::Applied { unchanged, .. } => {
-            with_left_out(session, state, instance, compared(session, &[], &[], unchanged)).await
+            with_left_out(session, state, instance, &[], compared(session, &[], &[], unchanged)).await
         }
         Occasion::Status | Occasion::Moved => {
             let mut checks =
                 vec![Check::left_out(CONFIGURATION, "that takes a plan, as `honey verify` makes one")];
             if session.config.stack.is_some() {
                 let asked = EXPECTED.map(|(subject, kinds)| there(session, state, instance, subject, kinds));
-                checks.extend(futures::future::join_all(asked).await);
+                checks.extend(futures::future::join_all(asked).await.into_iter().map(|found| found.check));
             }
             checks
         }
@@ -60,7 +67,7 @@ pub(super) async fn checks(
         let (subject, kinds) = ROUTES;
         checks.push(match occasion {
             Occasion::Applied { unchanged, .. } => judge(subject, kinds, &[], &[], unchanged),
-            _ => Box::pin(there(session, state, instance, subject, kinds)).await,
+            _ => Box::pin(there(session, state, instance, subject, kinds)).await.check,
         });
     }
     checks
@@ -93,7 +100,8 @@ async fn planned(session: &Session, state: &State, instance: &str) -> Vec<Check>
         .filter(|address| state.resources.contains_key(*address))
         .filter(|address| matches!(observed.resources.get(*address), Some(Observation::Absent)))
         .collect();
-    with_left_out(session, state, instance, compared(session, &differing, &deleted, &plan.unchanged)).await
+    let checks = compared(session, &differing, &deleted, &plan.unchanged);
+    with_left_out(session, state, instance, &deleted, checks).await
 }
 
 /// The plan of a revision leaves out what no rollback changes, such as the Secrets of the configuration: where an instance is
@@ -102,23 +110,26 @@ async fn with_left_out(
     session: &Session,
     state: &State,
     instance: &str,
+    deleted: &[&Address],
     mut checks: Vec<Check>,
 ) -> Vec<Check> {
     if state.rolled_back.contains_key(instance) {
         for (subject, kinds) in EXPECTED {
             if let Some(check) = checks.iter_mut().find(|check| check.subject == subject) {
                 let found = Box::pin(there(session, state, instance, subject, kinds)).await;
-                *check = together(check.clone(), found);
+                *check = together(check.clone(), deleted, found);
             }
         }
     }
     checks
 }
 
-/// One line of what a plan of a part says, and of whether all is there.
-fn together(by_plan: Check, found: Check) -> Check {
+/// One line of what a plan of a part says, and of whether all is there. `deleted` is what that plan misses.
+fn together(by_plan: Check, deleted: &[&Address], presence: Presence) -> Check {
+    let Presence { check: found, gone } = presence;
+    let is_said = !gone.is_empty() && gone.iter().all(|address| deleted.contains(&address));
     match (by_plan.outcome, found.outcome) {
-        (Outcome::Failed, Outcome::Failed) if by_plan.text.contains(&found.text) => by_plan,
+        (Outcome::Failed, Outcome::Failed) if is_said => by_plan,
         (Outcome::Failed, Outcome::Failed) => {
             Check { text: format!("{}; {}", by_plan.text, found.text), ..by_plan }
         }
@@ -149,19 +160,26 @@ fn compared(
 }
 
 /// Whether the cluster has all objects of these kinds that are recorded.
-async fn there(session: &Session, state: &State, instance: &str, subject: &str, kinds: &[&str]) -> Check {
-    let recorded = of_scope(state, instance).filter_map(|(_, record)| object_of(record));
-    let names: Vec<ObjectName> = recorded.filter(|name| kinds.contains(&name.kind.as_str())).collect();
+async fn there(session: &Session, state: &State, instance: &str, subject: &str, kinds: &[&str]) -> Presence {
+    let (addresses, names): (Vec<&Address>, Vec<ObjectName>) = of_scope(state, instance)
+        .filter_map(|(address, record)| Some((address, object_of(record)?)))
+        .filter(|(_, name)| kinds.contains(&name.kind.as_str()))
+        .unzip();
+    let only = |check: Check| Presence { check, gone: Vec::new() };
     if names.is_empty() {
-        return Check::undeclared(subject, "the stack has none");
+        return only(Check::undeclared(subject, "the stack has none"));
     }
     match gone(session, instance, &names).await {
-        Ok(gone) if gone.is_empty() => Check::ok(subject, format!("{} are there", names.len())),
+        Ok(gone) if gone.is_empty() => only(Check::ok(subject, format!("{} are there", names.len()))),
         Ok(gone) => {
-            let text = format!("applied and gone: {}", listed(&gone, NAMED));
-            Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP_GONE))
+            let shown: Vec<String> =
+                gone.iter().map(|at| format!("{}/{}", names[*at].kind, names[*at].name)).collect();
+            let text = format!("applied and gone: {}", listed(&shown, NAMED));
+            let finding = Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP_GONE);
+            let gone = gone.iter().map(|at| addresses[*at].clone()).collect();
+            Presence { check: Check::found(subject, finding), gone }
         }
-        Err(fault) => Check::judged(subject, codes::CHECK_NOT_MADE, Err(fault.to_string())),
+        Err(fault) => only(Check::judged(subject, codes::CHECK_NOT_MADE, Err(fault.to_string()))),
     }
 }
 
@@ -176,16 +194,16 @@ fn object_of(record: &Record) -> Option<ObjectName> {
     Some(ObjectName { api_version, kind, namespace, name })
 }
 
-async fn gone(session: &Session, instance: &str, names: &[ObjectName]) -> Result<Vec<String>, Fault> {
+/// The indices of the `names` that the cluster does not have.
+async fn gone(session: &Session, instance: &str, names: &[ObjectName]) -> Result<Vec<usize>, Fault> {
     let (cluster, context) = (session.cluster(instance).await?, context(session, instance));
-    let mut gone = Vec::new();
+    let mut is_gone: Vec<bool> = Vec::new();
     for some in names.chunks(AT_ONCE) {
         let asked: Vec<_> = some.iter().map(|name| cluster.get(&context, name)).collect();
         let found = futures::future::try_join_all(asked).await?;
-        let missing = some.iter().zip(found).filter(|(_, live)| live.is_none());
-        gone.extend(missing.map(|(name, _)| format!("{}/{}", name.kind, name.name)));
+        is_gone.extend(found.iter().map(Option::is_none));
     }
-    Ok(gone)
+    Ok((0..names.len()).filter(|at| is_gone[*at]).collect())
 }
 
 /// `deleted` are those of the `differing` that were applied and are not there any more.
@@ -221,7 +239,7 @@ fn judge(
 mod tests {
     use honey_model::{Address, Outcome};
 
-    use super::{judge, together};
+    use super::{Presence, judge, together};
 
     #[test]
     fn what_differs_fails_and_what_nobody_declared_neither_holds_nor_fails() {
@@ -249,7 +267,10 @@ mod tests {
         let secret = |name: &str| Address::of(&["a", "kube", "shop", "Secret", name]);
         let (app, longer) = (secret("app"), secret("app-mail"));
         let gone = |address: &Address| judge("secrets", &["Secret"], &[address], &[address], &[]);
-        let said = |by_plan: &Address, found: &Address| together(gone(by_plan), gone(found)).text;
+        let said = |by_plan: &Address, found: &Address| {
+            let presence = Presence { check: gone(found), gone: vec![found.clone()] };
+            together(gone(by_plan), &[by_plan], presence).text
+        };
         assert_eq!(said(&app, &app), "applied and gone: Secret/app");
         assert_eq!(said(&longer, &app), "applied and gone: Secret/app-mail; applied and gone: Secret/app");
     }
