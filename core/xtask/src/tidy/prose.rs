@@ -1,9 +1,9 @@
-//! The core decides nothing by the text of a finding: no code compares or searches a `summary`, `message` or `help`.
+//! The core decides nothing by the text of a finding: no code compares or searches a `summary`, `message`, `text` or `help`.
 //!
 //! The check reads the source as text. It sees the field where it is used, and does not follow it into a variable.
 
 /// The fields of `Diagnostic`, `Fault` and `Check` that are written for people.
-const FIELDS: &[&str] = &[".summary", ".message", ".help"];
+const FIELDS: &[&str] = &[".summary", ".message", ".text", ".help"];
 /// What gives the same text again.
 const SAME_TEXT: &[&str] = &[
     ".as_str()",
@@ -42,6 +42,11 @@ const ALLOWED: &[&str] = &[
     "core/conformance/src/checks/faults.rs",
     // Whether two faults are exactly the same.
     "core/model/src/fault.rs",
+    // Their `text` is no finding's: an operator's file, or an image as a manifest names it.
+    "core/config/src/document.rs",
+    "core/reach/src/kubeconfig/edit.rs",
+    "core/flow/src/image/misfit.rs",
+    "core/flow/src/image/same.rs",
 ];
 
 /// Adds the places of a file that decide by a finding's text. `shown` is its path from the root.
@@ -108,6 +113,7 @@ mod tests {
             "wanted != one.fault.message",
             "notes.contains(&one.summary)",
             "finding.summary.split(' ')",
+            "one.text.contains(&other.text)",
             "fault.help\n    .as_deref()\n    .is_some_and(is_known)",
         ] {
             assert_eq!(deciding(code), [1], "{code}");
