@@ -51,6 +51,7 @@ mod token;
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use honey_cluster_ops::node::Api;
 use honey_lowering::spec::{self, ConfigFile, kind_of};
 use honey_model::{Diagnostic, Fault, FaultClass, Field, Found, KindSchema, Ownership, Secret, codes};
@@ -79,10 +80,14 @@ pub use relocate_pods::{cordoned_meanwhile, has_stopped_singletons};
 pub use takeover::Difference;
 pub use takeover::{InspectedNode, inspect, is_set_up, keeps_address, keeps_backend, take};
 
-/// How often a starting server is asked: at first, and later. Each look takes time that it needs to start.
-const POLL: Duration = Duration::from_millis(200);
-const LATER_POLL: Duration = Duration::from_secs(1);
-/// How long at most.
+/// The pauses between two looks at a starting server. Each look takes time that it needs to start.
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(200))
+    .with_factor(1.1)
+    .with_max_delay(LONGEST)
+    .without_max_times();
+const LONGEST: Duration = Duration::from_secs(1);
+/// How long it may take to start.
 const START_LIMIT: Duration = Duration::from_mins(10);
 /// A machine that answers does so within this.
 const OBSERVATION_LIMIT: Duration = Duration::from_secs(20);
@@ -459,6 +464,7 @@ async fn wait_whole(
 ) -> Result<Facts, Fault> {
     let started = tokio::time::Instant::now();
     let quick = CallContext { deadline: OBSERVATION_LIMIT.min(context.deadline), ..context.clone() };
+    let mut pauses = PAUSES.build();
     loop {
         let observed = connections.fresh_facts(if starts { &quick } else { context }, host).await;
         let waits_for = match observed {
@@ -476,7 +482,7 @@ async fn wait_whole(
                 if desired.is_server() { "k3s" } else { "k3s-agent" }
             )));
         }
-        let time = (started.elapsed() / 10).clamp(POLL, LATER_POLL);
+        let time = pauses.next().unwrap_or(LONGEST);
         pause(context, &format!("waiting for {waits_for}"), time).await?;
     }
 }
