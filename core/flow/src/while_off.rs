@@ -17,6 +17,7 @@ use honey_ports::{
     capability::PowerState,
 };
 use honey_reach::wait::Waiting;
+use honey_rules::quorum::api_pauses;
 use serde_json::{Value, json};
 
 use crate::{
@@ -59,10 +60,7 @@ pub(crate) fn explain(session: &Session, plan: &mut Plan, state: &State) {
 
 /// What it means that one of so many servers is off.
 fn meanwhile(servers: usize) -> Meanwhile {
-    match servers {
-        1 | 2 => Meanwhile::ApiPauses,
-        _ => Meanwhile::OneByOne,
-    }
+    if api_pauses(servers) { Meanwhile::ApiPauses } else { Meanwhile::OneByOne }
 }
 
 /// The servers and agents whose machines a plan switches off.

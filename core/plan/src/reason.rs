@@ -141,6 +141,8 @@ pub enum Reason {
     },
     /// A node whose k3s restarts for another configuration. Its pods run on.
     Restarts,
+    /// A server whose k3s restarts, for whatever change, where the others have no majority without it.
+    ApiPauses,
     /// What becomes of it when its instance is destroyed.
     Fate {
         /// What happens.

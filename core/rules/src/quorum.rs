@@ -10,6 +10,11 @@ pub fn majority(all: usize) -> usize {
     all / 2 + 1
 }
 
+/// Whether the API pauses while one of so many servers restarts, where all of them work.
+pub fn api_pauses(all: usize) -> bool {
+    Members { all, others: all.saturating_sub(1) }.only_pause()
+}
+
 /// The members of a cluster, seen from one of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Members {

@@ -435,6 +435,13 @@ fn a_restart_of_k3s_is_said_once_for_all_nodes() {
 }
 
 #[test]
+fn that_the_api_pauses_is_said_once_for_all_servers() {
+    let text = shown(&nodes(Action::Update, 2, |_| Reason::ApiPauses), Detail::default(), 80);
+    assert!(text.contains("\nthe cluster's API pauses while k3s restarts: "), "{text}");
+    assert_eq!(text.matches("pauses").count(), 1, "{text}");
+}
+
+#[test]
 fn that_pods_move_is_said_once_for_all_nodes() {
     let plan = nodes(Action::Update, 3, |_| Reason::PodsLeave { all: false });
     let text = shown(&plan, Detail::default(), 80);

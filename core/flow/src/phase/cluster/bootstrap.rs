@@ -7,6 +7,7 @@ use honey_kinds::k3s_server::holds_data;
 use honey_lowering::spec::{BootstrapMode, DRIVER, K3s, SERVER, is_k3s};
 use honey_model::{Address, Desired, Observed, State, value};
 use honey_plan::{Action, Operation, Plan, Reason};
+use honey_rules::quorum::api_pauses;
 use serde_json::Value;
 
 use crate::Session;
@@ -18,6 +19,8 @@ struct Cluster {
     servers: BTreeSet<Address>,
     /// All its nodes, as recorded.
     nodes: BTreeSet<Address>,
+    /// How many servers it has, those that are to leave included.
+    members: usize,
 }
 
 /// Decides, and says it in the plan. The driver holds to it: `honey_kinds::k3s_server`.
@@ -33,6 +36,9 @@ pub(crate) async fn decide(
     }
     let cluster = cluster(session, plan, desired, observed, state).await;
     for operation in plan.operations.iter_mut().filter(|operation| is_node(operation)) {
+        if cluster.pauses_for(operation) {
+            operation.reasons.push(Reason::ApiPauses);
+        }
         let Some(reason) = cluster.reason(operation) else { continue };
         let entry = match reason {
             Reason::Initialises => Some(BootstrapMode::Initialises),
@@ -59,7 +65,7 @@ async fn cluster(
 ) -> Cluster {
     let recorded = |address: &&Address| address.scope() == plan.instance;
     let nodes = state.resources.iter().filter(|(_, record)| is_k3s(&record.kind)).map(|(address, _)| address);
-    let mut cluster = Cluster { servers: BTreeSet::new(), nodes: nodes.filter(recorded).cloned().collect() };
+    let mut cluster = Cluster { nodes: nodes.filter(recorded).cloned().collect(), ..Cluster::default() };
     let outputs = |address: &Address| {
         let found = observed.found(address).map(|found| &found.outputs);
         found.or_else(|| state.resources.get(address).map(|record| &record.outputs))
@@ -79,23 +85,23 @@ async fn cluster(
             cluster.servers.insert(address.clone());
         }
     }
+    let is_server =
+        |address: &&Address| state.resources.get(*address).is_none_or(|record| record.kind == SERVER);
+    cluster.members = cluster.nodes.union(&cluster.servers).filter(is_server).count();
     cluster
 }
 
 impl Cluster {
     fn reason(&self, operation: &Operation) -> Option<Reason> {
         let address = &operation.address;
-        let was_whole = operation.prior.as_ref().and_then(K3s::ready_of) == Some(true);
+        let was_whole = was_whole(operation);
         let has_others = self.nodes.iter().any(|other| other != address);
         match operation.action {
             Action::Create | Action::Replace => Some(self.entry(operation)),
-            Action::Update | Action::Adopt if was_whole => {
-                let changes = |path: &str| operation.changes.iter().any(|change| change.path == path);
-                match changes(K3s::VERSION_PATH) {
-                    true => has_others.then_some(Reason::PodsLeave { all: false }),
-                    false => changes(K3s::CONFIG_PATH).then_some(Reason::Restarts),
-                }
-            }
+            Action::Update | Action::Adopt if was_whole => match changes(operation, K3s::VERSION_PATH) {
+                true => has_others.then_some(Reason::PodsLeave { all: false }),
+                false => changes(operation, K3s::CONFIG_PATH).then_some(Reason::Restarts),
+            },
             Action::Update | Action::Adopt if operation.kind != SERVER => None,
             Action::Update | Action::Adopt if !self.servers.contains(address) => Some(self.entry(operation)),
             Action::Update | Action::Adopt => (!is_first(operation)).then_some(Reason::Rejoins),
@@ -104,10 +110,25 @@ impl Cluster {
         }
     }
 
+    /// Whether its API is away while the operation restarts a server that works.
+    fn pauses_for(&self, operation: &Operation) -> bool {
+        let stays = matches!(operation.action, Action::Update | Action::Adopt);
+        let restarts = changes(operation, K3s::VERSION_PATH) || changes(operation, K3s::CONFIG_PATH);
+        operation.kind == SERVER && stays && was_whole(operation) && restarts && api_pauses(self.members)
+    }
+
     fn entry(&self, operation: &Operation) -> Reason {
         let has_cluster = self.servers.iter().any(|other| *other != operation.address);
         if is_first(operation) && !has_cluster { Reason::Initialises } else { Reason::Joins }
     }
+}
+
+fn was_whole(operation: &Operation) -> bool {
+    operation.prior.as_ref().and_then(K3s::ready_of) == Some(true)
+}
+
+fn changes(operation: &Operation, path: &str) -> bool {
+    operation.changes.iter().any(|change| change.path == path)
 }
 
 fn is_first(operation: &Operation) -> bool {
@@ -144,7 +165,7 @@ mod tests {
 
     fn with(servers: &[&str]) -> Cluster {
         let all = || servers.iter().map(|name| address(SERVER, name)).collect();
-        Cluster { servers: all(), nodes: all() }
+        Cluster { servers: all(), nodes: all(), members: servers.len() }
     }
 
     #[test]
@@ -165,6 +186,20 @@ mod tests {
         assert_eq!(all.reason(&update(0)), None, "it starts with what it has");
         assert_eq!(with(&["node-1"]).reason(&update(1)), Some(Reason::Joins), "it never began to");
         assert_eq!(with(&[]).reason(&update(0)), Some(Reason::Initialises), "it never began to");
+    }
+
+    #[test]
+    fn the_api_pauses_where_one_of_fewer_than_three_servers_restarts() {
+        let pauses = |members: usize, kind: &str, path: &str| {
+            let mut update = operation(Action::Update, kind, 0, Some(json!({ "ready": true })));
+            update.changes = vec![FieldChange { path: path.to_owned(), ..FieldChange::default() }];
+            Cluster { members, ..Cluster::default() }.pauses_for(&update)
+        };
+        for path in ["/config", "/version"] {
+            assert_eq!([1, 2, 3].map(|members| pauses(members, SERVER, path)), [true, true, false], "{path}");
+            assert!(!pauses(1, AGENT, path), "an agent has no API");
+        }
+        assert!(!pauses(1, SERVER, "/ssh"), "nothing restarts");
     }
 
     #[test]

@@ -178,7 +178,7 @@ fn unseen(text: &mut String, plan: &Plan) {
     };
 }
 
-/// From how many nodes pods are moved, and on how many k3s restarts: said once.
+/// From how many nodes pods are moved, on how many k3s restarts, and whether the API pauses for that: said once.
 fn of_nodes(text: &mut String, plan: &Plan) {
     let count = |is: fn(&Reason) -> bool| {
         plan.operations.iter().filter(|operation| operation.reasons.iter().any(is)).count()
@@ -192,6 +192,9 @@ fn of_nodes(text: &mut String, plan: &Plan) {
         1 => writeln!(text, "k3s restarts on 1 node; its pods run on"),
         many => writeln!(text, "k3s restarts on {many} nodes, one after another; their pods run on"),
     };
+    if count(|reason| matches!(reason, Reason::ApiPauses)) > 0 {
+        let _ = writeln!(text, "{}", reason(&Reason::ApiPauses));
+    }
 }
 
 fn symbol(action: Action) -> (&'static str, Role) {

@@ -61,6 +61,9 @@ pub fn reason(reason: &Reason) -> String {
             "its pods go to other nodes first, as far as they lose nothing by it".to_owned()
         }
         Reason::Restarts => "k3s restarts there, and its pods run on".to_owned(),
+        Reason::ApiPauses => {
+            "the cluster's API pauses while k3s restarts: there are fewer than three servers".to_owned()
+        }
         Reason::Fate { fate, data_lost } => {
             format!("{}{}", becomes(*fate), if *data_lost { "; data is lost" } else { "" })
         }
@@ -83,7 +86,7 @@ pub(super) fn telling(operation: &Operation) -> impl Iterator<Item = &Reason> {
         Reason::Unwanted { destroyed: Some(_), stays: None } => operation.action != Action::Delete,
         Reason::Differs { .. } | Reason::KnownAfter { .. } => operation.changes.is_empty(),
         // Said at the end, once for all nodes.
-        Reason::PodsLeave { .. } | Reason::Restarts => false,
+        Reason::PodsLeave { .. } | Reason::Restarts | Reason::ApiPauses => false,
         _ => true,
     };
     operation.reasons.iter().filter(tells)
