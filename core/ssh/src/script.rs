@@ -1,4 +1,4 @@
-//! Typed steps rendered to shell: the only place where shell is written.
+//! Typed steps and questions rendered to calls of a host's shell. No shell is written here.
 //!
 //! The library, the table of calls and the frame around them are those of
 //! `honey_host_shell`. Contents travel as base64. A script goes to standard
