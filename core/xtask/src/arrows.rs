@@ -1,4 +1,5 @@
-//! Which crate of the core may stand on which, and that each uses what it names.
+//! Which crate of the core may stand on which, that each uses what it names, and that some crate takes each of the
+//! workspace's dependencies.
 //!
 //! cargo-machete 0.9 does not replace the second check: it takes a crate's name in a string, or in a comment behind code,
 //! for a use of it.
@@ -59,24 +60,58 @@ const VENDORS: &str = "core/lab-vendors";
 /// Named for their features alone.
 const FOR_FEATURES: &[&str] = &["k8s-openapi", "getrandom", "reqwest"];
 
-/// Checks every crate of the workspace.
+/// Checks every crate of the workspace, and its root.
 pub(crate) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
+    let mut taken = BTreeSet::new();
     for folder in ["core", "plugins", "providers", "tests"] {
         let folder = root().join(folder);
-        one(&folder, problems)?;
+        one(&folder, &mut taken, problems)?;
         let entries =
             std::fs::read_dir(&folder).map_err(|error| Failure::File { path: folder.clone(), error })?;
         for entry in entries.flatten() {
-            one(&entry.path(), problems)?;
-            one(&entry.path().join(SIMULATED), problems)?;
+            one(&entry.path(), &mut taken, problems)?;
+            one(&entry.path().join(SIMULATED), &mut taken, problems)?;
         }
+    }
+    let path = root().join("Cargo.toml");
+    let manifest =
+        std::fs::read_to_string(&path).map_err(|error| Failure::File { path: path.clone(), error })?;
+    for name in not_taken(&table(&path, &manifest)?, &taken) {
+        problems.push(format!("Cargo.toml: names `{name}` in workspace.dependencies and no crate takes it"));
     }
     Ok(())
 }
 
-fn one(krate: &Path, problems: &mut Vec<String>) -> Result<(), Failure> {
+fn table(path: &Path, manifest: &str) -> Result<toml::Table, Failure> {
+    toml::from_str(manifest)
+        .map_err(|error| Failure::Holds(format!("{}: cannot be read: {error}", path.display())))
+}
+
+/// Adds the dependencies that a crate's manifest takes from the workspace, for any target.
+fn take(manifest: &toml::Table, taken: &mut BTreeSet<String>) {
+    for (section, entries) in manifest {
+        let Some(entries) = entries.as_table() else { continue };
+        if section == "target" {
+            for target in entries.values().filter_map(toml::Value::as_table) {
+                take(target, taken);
+            }
+        } else if section.ends_with("dependencies") {
+            let inherited = entries.iter().filter(|(_, entry)| entry.get("workspace").is_some());
+            taken.extend(inherited.map(|(name, _)| name.clone()));
+        }
+    }
+}
+
+/// The dependencies of the root's manifest that no crate takes.
+fn not_taken(manifest: &toml::Table, taken: &BTreeSet<String>) -> Vec<String> {
+    let offered = manifest.get("workspace").and_then(|workspace| workspace.get("dependencies")?.as_table());
+    offered.into_iter().flat_map(toml::Table::keys).filter(|name| !taken.contains(*name)).cloned().collect()
+}
+
+fn one(krate: &Path, taken: &mut BTreeSet<String>, problems: &mut Vec<String>) -> Result<(), Failure> {
     let path = krate.join("Cargo.toml");
     let Ok(manifest) = std::fs::read_to_string(&path) else { return Ok(()) };
+    take(&table(&path, &manifest)?, taken);
     let shown = krate.strip_prefix(root()).unwrap_or(krate).to_string_lossy().into_owned();
     let mut named = BTreeSet::new();
     read(krate, &mut named)?;
@@ -167,7 +202,33 @@ fn crates_in(code: TokenStream, named: &mut BTreeSet<String>) {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::crates_in;
+    use super::{crates_in, not_taken, take};
+
+    #[test]
+    fn a_dependency_of_the_workspace_that_no_crate_takes_is_found() {
+        let root = r#"
+            [workspace.dependencies]
+            hex = "0.4"
+            nix = "0.31"
+            serde = "1"
+            tar = "0.4"
+            tokio = "1"
+        "#;
+        let krate = r#"
+            [dependencies]
+            hex.workspace = true
+            serde = "1"
+            [dev-dependencies]
+            tokio = { workspace = true, features = ["test-util"] }
+            [target.'cfg(unix)'.dependencies]
+            nix.workspace = true
+        "#;
+        let (root, krate): (toml::Table, toml::Table) =
+            (toml::from_str(root).unwrap(), toml::from_str(krate).unwrap());
+        let mut taken = BTreeSet::new();
+        take(&krate, &mut taken);
+        assert_eq!(not_taken(&root, &taken), ["serde", "tar"]);
+    }
 
     #[test]
     fn comments_strings_and_variables_are_no_use_of_a_crate() {
