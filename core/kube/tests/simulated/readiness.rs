@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use honey_lab::kube::{ContainerFault, JobFault};
+use honey_lab::kube::{ApiFault, ContainerFault, JobFault};
 use honey_model::FaultClass;
 use honey_ports::{Event, Progress, cluster::Readiness};
 use serde_json::{Value, json};
@@ -36,6 +36,21 @@ async fn a_job_that_went_right_after_its_work_is_not_waited_for() {
     lab.apply(&short).await.unwrap();
     assert!(lab.lab.wait_until("batch", "jobs", LIMIT, <[Value]>::is_empty).await);
     lab.wait(&object_name(&short)).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_job_that_is_gone_has_not_done_its_work_because_its_events_cannot_be_read() {
+    let lab = rehearse().await;
+    lab.lab.script_api(ApiFault {
+        method: "GET".into(),
+        path: "/events".into(),
+        status: 403,
+        message: "forbidden".into(),
+        times: u32::MAX,
+        after_effect: false,
+    });
+    let fault = lab.wait(&object_name(&job("migrate"))).await.unwrap_err();
+    assert!(fault.message.contains("/events"), "{fault}");
 }
 
 #[tokio::test]
