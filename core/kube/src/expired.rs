@@ -1,7 +1,7 @@
 //! Jobs that are gone while somebody waits for them: they go by themselves after their work
 //! (`ttlSecondsAfterFinished`).
 
-use honey_model::text::visible;
+use honey_model::{Fault, text::visible};
 use honey_ports::{
     CallContext,
     cluster::{ObjectName, Readiness},
@@ -21,17 +21,21 @@ const GIVEN_UP: [&str; 5] = [
     "PodFailurePolicy",
 ];
 
-/// How one ended that was there. Where nobody says otherwise, it did its work.
-pub(crate) async fn readiness(cluster: &KubeCluster, context: &CallContext, name: &ObjectName) -> Readiness {
+/// How one ended that was there. Where nobody says otherwise, it did its work; a fault where nobody could be asked.
+pub(crate) async fn readiness(
+    cluster: &KubeCluster,
+    context: &CallContext,
+    name: &ObjectName,
+) -> Result<Readiness, Fault> {
     let namespace = segment(name.namespace.as_deref().unwrap_or("default"));
     let path = format!("/api/v1/namespaces/{namespace}/events");
-    let events = workload::list(&cluster.access, context, &path, "").await.unwrap_or_default();
-    match given_up(&events, &name.name) {
+    let events = workload::list(&cluster.access, context, &path, "").await?;
+    Ok(match given_up(&events, &name.name) {
         Some(event) => {
             Readiness::Failed { message: cluster.quote(context, event, Purpose::Verdict, why).await }
         }
         None => Readiness::Ready,
-    }
+    })
 }
 
 /// The event by which a Job failed. The last word counts: an earlier Job may have had the name.

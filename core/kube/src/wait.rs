@@ -111,7 +111,7 @@ pub(crate) async fn ready(
         let version = version.map(str::to_owned);
         let state = match read {
             Ok(None) if name.kind == "Job" && name.api_version == "batch/v1" => {
-                Ok((expired::readiness(cluster, context, name).await, Cause::Other))
+                expired::readiness(cluster, context, name).await.map(|ended| (ended, Cause::Other))
             }
             Ok(object) => {
                 let verdict =
