@@ -1,6 +1,6 @@
 //! `honey doctor`: whether everything is there that a project needs.
 
-use std::sync::Arc;
+use std::{panic::resume_unwind, sync::Arc};
 
 use clap::Args;
 use honey_config::{
@@ -11,6 +11,7 @@ use honey_flow::action::doctor::{Patient, Tokens, doctor as examine};
 use honey_model::{Check, Diagnostic, Outcome, Severity};
 use honey_plugin_host::Plugin;
 use honey_ui::view::{apply::Show, doctor::Page};
+use tokio::{runtime::Handle, task::JoinHandle};
 
 use crate::{
     command::validate,
@@ -40,10 +41,9 @@ pub(crate) fn run(context: &Context, _arguments: &Arguments) -> Result<Exit, Fai
         let assembled = assemble(context, loaded.clone(), Scope::Project, Show::Nothing).await;
         let (findings, outside) = match assembled {
             Ok(Assembled { wired, problems, open_secrets }) => {
-                let (findings, mut outside) = tokio::join!(
-                    validate::findings(context, &loaded, &wired.plugins, problems),
-                    outside(&loaded, &wired)
-                );
+                let outside = outside(&loaded, &wired);
+                let findings = validate::findings(context, &loaded, &wired.plugins, problems).await;
+                let mut outside = outside.await.unwrap_or_else(|error| resume_unwind(error.into_panic()));
                 wired.close().await;
                 outside.extend(open_secrets.into_iter().map(|finding| Check::found("secrets", finding)));
                 (findings?, outside)
@@ -81,21 +81,25 @@ fn of_configuration(loaded: &Loaded, findings: Vec<Diagnostic>) -> Vec<Check> {
     checks
 }
 
-/// Tools, vendors, machines and state.
-async fn outside(loaded: &Loaded, wired: &Wired) -> Vec<Check> {
+/// Begins to look at tools, vendors, machines and state. On a thread of its own: checking the configuration only computes, and
+/// would let nobody be asked before it has ended.
+fn outside(loaded: &Loaded, wired: &Wired) -> JoinHandle<Vec<Check>> {
     let of_instance = |name: &String| {
         // One that cannot be loaded is reported with the configuration.
         let config = loaded.for_instance(name).ok()?.config;
         Some((name.clone(), wired.session.with_config(config)))
     };
     let instances: Vec<Patient> = loaded.config.instances.keys().filter_map(of_instance).collect();
-    let tokens = tokens(wired);
-    let (ssh, others) = tokio::join!(honey_ssh::client(), examine(&wired.session, &instances, &tokens));
-    let ssh = match ssh {
-        Ok(version) => Check::ok("ssh", version),
-        Err(fault) => Check::failed("ssh", fault),
-    };
-    [vec![Check::ok("honey", versions(wired)), ssh], others].concat()
+    let (session, tokens, versions) = (wired.session.clone(), tokens(wired), versions(wired));
+    tokio::task::spawn_blocking(move || {
+        let asked = async { tokio::join!(honey_ssh::client(), examine(&session, &instances, &tokens)) };
+        let (ssh, others) = Handle::current().block_on(asked);
+        let ssh = match ssh {
+            Ok(version) => Check::ok("ssh", version),
+            Err(fault) => Check::failed("ssh", fault),
+        };
+        [vec![Check::ok("honey", versions), ssh], others].concat()
+    })
 }
 
 fn versions(wired: &Wired) -> String {
