@@ -17,6 +17,8 @@ impl Runtime {
     pub(crate) fn new() -> wasmtime::Result<Self> {
         let mut config = Config::new();
         config.wasm_component_model(true).epoch_interruption(true).max_wasm_stack(1 << 20);
+        // Only backtraces need them, and none of a guest is shown: a sixth of what each command reads from the cache.
+        config.generate_address_map(false).native_unwind_info(false);
         Ok(Self { engine: Engine::new(&config)?, ticker: Once::new() })
     }
 
