@@ -1,5 +1,7 @@
 //! An apply whose driver fails: once by accident, once for good.
 
+use std::time::Duration;
+
 use honey_config::Config;
 use honey_fakes::{Shop, World, context, for_good, named, passing};
 use honey_flow::{
@@ -265,6 +267,27 @@ async fn a_run_that_goes_on_starts_no_worker_that_runs_elsewhere_by_now() {
     stack.shop.cluster("south").scale_by_hand(&Shop::worker(), 1);
     assert_eq!(code(apply::resume(&process(world, config)).await.map(drop)), "HNY0871");
     assert_eq!(north.object(&Shop::worker()).unwrap()["spec"]["replicas"], 0);
+}
+
+/// A singleton that the state does not know may run there. The stack has no `CronJob`: all else is read.
+#[tokio::test(start_paused = true)]
+async fn no_worker_starts_in_a_cluster_that_does_not_list_its_singletons() {
+    for is_slow in [false, true] {
+        let stack = SecretStack::new(generated()).await;
+        let (world, config) = (&stack.shop.world, &stack.shop.config);
+        let listing = world.script.before("cluster north", "list", "CronJob").always();
+        if is_slow {
+            listing.delay(Duration::from_hours(1));
+        } else {
+            listing.fail(for_good());
+        }
+        stack.plan(&process(world, config)).await.expect("it starts none");
+        stack.shop.cluster("north").scale_by_hand(&Shop::worker(), 0);
+        assert_eq!(code(stack.plan(&process(world, config)).await.map(drop)), "HNY0206", "{is_slow}");
+        world.script.clear();
+        let planned = stack.plan(&process(world, config)).await.unwrap();
+        assert!(planned.plan.operations.iter().any(|one| one.address.name() == "worker"));
+    }
 }
 
 /// The vendor of the names was down during that failover.
