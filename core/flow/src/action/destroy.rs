@@ -80,14 +80,10 @@ fn refuse(finding: Option<Diagnostic>) -> Result<(), FlowError> {
     finding.map_or(Ok(()), |finding| Err(FlowError::refused(finding)))
 }
 
-fn is_active(state: &State, instance: &str) -> bool {
-    matches!(&state.active, Active::Instance { name, .. } if name == instance)
-}
-
 fn in_use(state: &State, instance: &str, allow_active: bool) -> Option<Diagnostic> {
     let moving =
         matches!(&state.active, Active::Moving { from, to, .. } if from == instance || to == instance);
-    if !moving && (allow_active || !is_active(state, instance)) {
+    if !moving && (allow_active || !state.active.may_run_singletons(instance)) {
         return None;
     }
     let (what, help) = if moving {
@@ -112,7 +108,7 @@ async fn with_unrecorded(session: &Session, instance: &str, mut state: State) ->
 /// Nothing is wanted of the instance; the names go with the active one.
 fn nothing(state: &State, instance: &str) -> Desired {
     let mut scopes = vec![instance.to_owned()];
-    if is_active(state, instance) {
+    if state.active.may_run_singletons(instance) {
         scopes.push("dns".to_owned());
     }
     Desired { scopes, configuration: None, ..Desired::default() }
@@ -139,7 +135,11 @@ async fn observe_scopes(session: &Session, desired: &Desired, state: &State) -> 
 
 /// The records that are compared: without what ties the names or another instance to this one.
 fn settled(state: &State, instance: &str) -> State {
-    let mut settled = if is_active(state, instance) { state.clone() } else { without_names(state, instance) };
+    let mut settled = if state.active.may_run_singletons(instance) {
+        state.clone()
+    } else {
+        without_names(state, instance)
+    };
     keep_shared(&mut settled, instance);
     settled
 }

@@ -161,9 +161,7 @@ pub(crate) async fn first(
 /// What keeps a run that is no plan from starting singletons on `instance`, by what every other one says. None where
 /// nothing does.
 pub async fn objection(session: &Session, state: &State, instance: &str) -> Option<Diagnostic> {
-    let answers = ask_others(session, state, instance).await;
-    let found = judge(&state.active, instance, &answers, session.off());
-    found.into_iter().find(|finding| finding.severity == Severity::Error)
+    objection_to_move(session, state, instance, instance).await
 }
 
 /// The same for a move, by what every instance but its two ends says: its own steps see to those. Nobody is asked where

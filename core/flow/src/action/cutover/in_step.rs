@@ -3,7 +3,7 @@
 //! without is wanted of none, so it is no difference.
 
 use honey_lowering::kubeconfig_secret;
-use honey_model::{Active, Address, Diagnostic, Fault, State, codes, text::listed};
+use honey_model::{Address, Diagnostic, Fault, State, codes, text::listed};
 use honey_plan::Operation;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -184,7 +184,7 @@ pub fn other_secrets(left: &[Address], instance: &str, of: &str) -> String {
 }
 
 fn is_standby(state: &State, instance: &str) -> bool {
-    state.is_built(instance) && !matches!(&state.active, Active::Instance { name, .. } if name == instance)
+    state.is_built(instance) && !state.active.may_run_singletons(instance)
 }
 
 fn differences(operations: &[Operation], all: usize, instance: &str, of: &str) -> Result<String, String> {
