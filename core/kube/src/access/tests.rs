@@ -1,18 +1,12 @@
 //! A server that says too much.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering},
 };
 
-use honey_model::{Address, Fault, FaultClass};
-use honey_ports::{
-    CallContext, Progress,
-    call::{Cancel, NoCheckpoint},
-};
+use honey_fakes::context;
+use honey_model::{Fault, FaultClass};
 use kube::Config;
 use serde_json::json;
 use tokio::{
@@ -26,18 +20,6 @@ use crate::{client, workload};
 const MIB: usize = 1 << 20;
 /// After so many requests the server is gone: a test ends, too, where honey would not.
 const MOST_REQUESTS: usize = 2000;
-
-fn context() -> CallContext {
-    CallContext {
-        operation_id: "test".into(),
-        owner: "honeydue-lab".into(),
-        address: Address::of(&["lab", "kube", "test"]),
-        deadline: Duration::from_mins(1),
-        cancel: Cancel::default(),
-        progress: Progress::silent(),
-        checkpoint: Arc::new(NoCheckpoint),
-    }
-}
 
 async fn answer(stream: TcpStream, status: u16, piece: &str, times: usize) -> std::io::Result<()> {
     let mut lines = BufReader::new(stream).lines();
@@ -79,7 +61,7 @@ fn assert_too_large(fault: &Fault) {
 async fn an_answer_that_is_too_large_is_a_fault_and_not_asked_for_again() {
     for status in [200, 503] {
         let (access, asked) = serving(status, " ".repeat(MIB), 257).await;
-        let read = access.text(&context(), &Call::get("cannot read", "/version")).await;
+        let read = access.text(&context(&["north", "kube"]), &Call::get("cannot read", "/version")).await;
         assert_too_large(&read.map(|text| text.len()).unwrap_err().fault);
         assert_eq!(asked.load(Ordering::Relaxed), 1, "{status}");
     }
@@ -93,7 +75,7 @@ async fn a_list_that_is_too_long_is_a_fault() {
     let long_kind = json!({ "kind": "k".repeat(MIB), "items": vec![json!({}); 1025] });
     for page in [endless, crowded, long_kind] {
         let (access, _) = serving(200, page.to_string(), 1).await;
-        let listed = workload::list(&access, &context(), "/api/v1/pods", "").await;
+        let listed = workload::list(&access, &context(&["north", "kube"]), "/api/v1/pods", "").await;
         assert_too_large(&listed.map(|items| items.len()).unwrap_err());
     }
 }
