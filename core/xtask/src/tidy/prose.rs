@@ -42,7 +42,9 @@ const ALLOWED: &[&str] = &[
     "core/conformance/src/checks/faults.rs",
     // Whether two faults are exactly the same.
     "core/model/src/fault.rs",
-    // Their `text` is no finding's: an operator's file, or an image as a manifest names it.
+];
+/// Files whose `text` is no finding's: an operator's file, or an image as a manifest names it.
+const OTHER_TEXT: &[&str] = &[
     "core/config/src/document.rs",
     "core/reach/src/kubeconfig/edit.rs",
     "core/flow/src/image/misfit.rs",
@@ -52,7 +54,9 @@ const ALLOWED: &[&str] = &[
 /// Adds the places of a file that decide by a finding's text. `shown` is its path from the root.
 pub(super) fn check(shown: &str, text: &str, problems: &mut Vec<String>) {
     if is_product(shown) && !ALLOWED.contains(&shown) {
-        problems.extend(deciding(text).into_iter().map(|line| {
+        let mut fields = FIELDS.to_vec();
+        fields.retain(|field| *field != ".text" || !OTHER_TEXT.contains(&shown));
+        problems.extend(deciding(text, &fields).into_iter().map(|line| {
             format!("{shown}:{line}: compares or searches the text of a finding; decide by a code, a class or another type (core/xtask/src/tidy/prose.rs)")
         }));
     }
@@ -67,13 +71,13 @@ fn is_product(shown: &str) -> bool {
 }
 
 /// The numbers of the lines in which a text is compared or searched, outside of comments and tests.
-fn deciding(text: &str) -> Vec<usize> {
+fn deciding(text: &str, fields: &[&str]) -> Vec<usize> {
     let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
     let lines: Vec<&str> =
         product.lines().map(|line| if line.trim_start().starts_with("//") { "" } else { line }).collect();
     let code = lines.join("\n");
     let mut found = Vec::new();
-    for field in FIELDS {
+    for field in fields {
         for (at, _) in code.match_indices(*field) {
             let (before, after) = (&code[..at], &code[at + field.len()..]);
             if decides(before, after) {
@@ -104,7 +108,7 @@ fn decides(before: &str, after: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{check, deciding};
+    use super::{FIELDS, check, deciding};
 
     #[test]
     fn comparing_and_searching_are_found() {
@@ -116,7 +120,7 @@ mod tests {
             "one.text.contains(&other.text)",
             "fault.help\n    .as_deref()\n    .is_some_and(is_known)",
         ] {
-            assert_eq!(deciding(code), [1], "{code}");
+            assert_eq!(deciding(code, FIELDS), [1], "{code}");
         }
     }
 
@@ -130,7 +134,7 @@ mod tests {
             "// one.summary == wanted",
             "#[cfg(test)]\nmod tests {\n    one.summary == wanted",
         ] {
-            assert!(deciding(code).is_empty(), "{code}");
+            assert!(deciding(code, FIELDS).is_empty(), "{code}");
         }
     }
 
@@ -142,6 +146,7 @@ mod tests {
             !problems.is_empty()
         };
         assert!(is_refused("core/flow/src/error.rs"));
+        assert!(is_refused("core/flow/src/image/same.rs"), "only its `text` is another");
         for shown in ["core/kube/src/fault.rs", "core/flow/tests/verbs/stack.rs", "core/lab/src/world.rs"] {
             assert!(!is_refused(shown), "{shown}");
         }
