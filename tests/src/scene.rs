@@ -234,36 +234,36 @@ impl Scene {
         self.block_on(self.lab().boxes().clusters().of(&first.id)).expect("a cluster")
     }
 
-    /// Clusters in which a worker runs now, by the call log.
+    /// Clusters in which a worker runs now, by the event log.
     pub fn workers(&self) -> Vec<String> {
-        let open = self.lab().call_log().workers().into_iter().filter(|span| span.stopped_ms.is_none());
+        let open = self.lab().event_log().workers().into_iter().filter(|span| span.stopped_ms.is_none());
         open.map(|span| span.cluster).collect()
     }
 
-    /// Nothing is left to do, and the call log is clean.
+    /// Nothing is left to do, and the event log is clean.
     ///
     /// # Panics
-    /// When a plan has changes, or the call log says otherwise.
+    /// When a plan has changes, or the event log says otherwise.
     pub fn is_settled(&self) {
         self.honey(&["plan", "--detailed-exitcode"]).done();
         self.call_log_is_clean();
     }
 
-    /// What the call log says about the whole time: no two of any singleton at once, nothing
+    /// What the event log says about the whole time: no two of any singleton at once, nothing
     /// made twice, no request that a vendor's contract does not know.
     ///
     /// # Panics
     /// When they say otherwise.
     pub fn call_log_is_clean(&self) {
-        let call_log = self.lab().call_log();
+        let event_log = self.lab().event_log();
         assert_eq!(
-            call_log.overlap_ms(self.lab().world().clock.now_ms()),
+            event_log.overlap_ms(self.lab().world().clock.now_ms()),
             0,
             "two workers at once: {:?}",
-            call_log.singletons()
+            event_log.singletons()
         );
-        assert_eq!(call_log.duplicates(), []);
-        assert!(call_log.violations().is_empty(), "{:#?}", call_log.violations());
+        assert_eq!(event_log.duplicates(), []);
+        assert!(event_log.violations().is_empty(), "{:#?}", event_log.violations());
     }
 
     /// Settings for snapshots: what differs from run to run is named instead.

@@ -45,8 +45,8 @@ fn on_each_provider() {
     for provider in ["hetzner", "ovh", "ssh"] {
         keep(&scene, provider);
     }
-    let call_log = scene.lab().call_log();
-    assert!(call_log.objects().iter().all(|object| object.vendor == "ovh"), "only what was there before");
+    let event_log = scene.lab().event_log();
+    assert!(event_log.objects().iter().all(|object| object.vendor == "ovh"), "only what was there before");
     scene.call_log_is_clean();
 }
 

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use honey_fault_proxy::{
-    CallLog, Effect, Exchange, FaultInjector, FaultRule, Interception, Proxy, Reply, Request, Upstream,
+    Effect, Exchange, FaultInjector, FaultRule, Interception, Proxy, Reply, Request, Upstream,
 };
 use serde_json::Value;
 
@@ -26,7 +26,6 @@ enum Behind {
 pub(crate) struct Endpoint {
     behind: Behind,
     faults: Arc<FaultInjector>,
-    log: Arc<CallLog>,
     _killing: Interception,
 }
 
@@ -50,7 +49,7 @@ impl Endpoint {
 
     fn new(behind: Behind, faults: Arc<FaultInjector>, kill_points: &Arc<KillPoints>) -> Self {
         let killing = faults.intercept(Box::new(AtRequests(kill_points.clone())));
-        Self { behind, log: faults.log(), faults, _killing: killing }
+        Self { behind, faults, _killing: killing }
     }
 
     /// `http://127.0.0.1:port`
@@ -71,7 +70,7 @@ impl Endpoint {
     /// From now on no fault, and a fresh list of calls.
     pub(crate) fn reset(&self) {
         self.faults.clear();
-        self.log.clear();
+        self.faults.log().clear();
     }
 
     /// From now on this effect on the request with this number, from 0, and a fresh
@@ -98,12 +97,12 @@ impl Endpoint {
 
     /// Calls since the list was fresh.
     pub(crate) fn calls(&self) -> Vec<Exchange> {
-        self.log.exchanges()
+        self.faults.log().exchanges()
     }
 
     /// All calls ever.
     pub(crate) fn total(&self) -> usize {
-        self.log.total()
+        self.faults.log().total()
     }
 
     /// Number of its objects by collection or kind.

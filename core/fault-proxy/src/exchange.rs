@@ -26,7 +26,7 @@ pub(crate) async fn exchange(
     request: Request,
 ) -> Result<Sent, Cut> {
     let mut exchange = Exchange::begun(request);
-    let number = faults.kept_log().map(|log| log.begin(&exchange));
+    let number = faults.log().begin(&exchange);
     let effects = faults.effects(&exchange.request);
     exchange.fault = effects.first().map(Effect::name);
     exchange.request.task =
@@ -55,12 +55,8 @@ pub(crate) async fn exchange(
         }
     }
     exchange.cut |= reply.status == 0;
-    exchange.took = exchange.arrived.elapsed();
     exchange.reply = reply;
-    upstream.passed(&exchange);
-    if let (Some(log), Some(number)) = (faults.kept_log(), number) {
-        log.end(number, &exchange);
-    }
+    faults.log().end(number, &exchange);
     if exchange.cut {
         return Err(Cut);
     }
@@ -113,6 +109,7 @@ mod tests {
     async fn a_fault_says_whether_the_vendor_acts() {
         let (upstream, faults) = (Counter::default(), FaultInjector::default());
         let log = faults.log();
+        log.keep_bodies();
         for effect in [
             Effect::CutBefore,
             Effect::CutAfter,
@@ -144,6 +141,24 @@ mod tests {
         assert_eq!(log.exchanges()[3].reply.body, "3 None", "the second of two replies");
         assert_eq!(log.exchanges()[4].reply.body, "4 Fail");
         assert_eq!(upstream.0.load(Ordering::SeqCst), 6);
+    }
+
+    #[tokio::test]
+    async fn answered_calls_are_in_the_order_of_their_replies_and_without_bodies() {
+        let (upstream, faults) = (Counter::default(), FaultInjector::default());
+        let faults_of = |calls: Vec<Exchange>| calls.into_iter().map(|call| call.fault).collect::<Vec<_>>();
+        let slow = Some("slow".to_owned());
+        faults.add(FaultRule::new("counter", Effect::Slow { ms: 3_600_000 }));
+        let mut first = Box::pin(ask(&upstream, &faults));
+        assert!(futures::FutureExt::now_or_never(first.as_mut()).is_none());
+        ask(&upstream, &faults).await;
+        assert_eq!((faults.log().exchanges().len(), faults.log().answered().len()), (2, 1));
+        faults.clear();
+        assert_eq!(first.await, Some(received(200, "1 None")));
+        assert_eq!(faults_of(faults.log().exchanges()), [slow.clone(), None]);
+        assert_eq!(faults_of(faults.log().answered_by("counter")), [None, slow]);
+        assert!(faults.log().answered_by("other").is_empty());
+        assert!(faults.log().exchanges().iter().all(|call| call.reply.body.is_empty()));
     }
 
     /// Answers in the vendor's place, and signs what passes.

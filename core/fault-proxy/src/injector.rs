@@ -1,7 +1,7 @@
 //! The faults that are armed.
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -23,7 +23,7 @@ pub struct FaultInjector {
     rules: Mutex<Vec<(FaultRule, u64)>>,
     cleared: Notify,
     interceptors: Mutex<Interceptors>,
-    log: OnceLock<Arc<CallLog>>,
+    log: CallLog,
 }
 
 impl FaultInjector {
@@ -57,13 +57,9 @@ impl FaultInjector {
         lock(&self.interceptors).all.retain(|(known, _)| *known != number);
     }
 
-    /// The log of what passed, bodies included. Nothing is kept before the first call.
-    pub fn log(&self) -> Arc<CallLog> {
-        self.log.get_or_init(Arc::default).clone()
-    }
-
-    pub(crate) fn kept_log(&self) -> Option<&CallLog> {
-        self.log.get().map(AsRef::as_ref)
+    /// The calls that passed, of all its proxies.
+    pub fn log(&self) -> &CallLog {
+        &self.log
     }
 
     /// Keeps a reply back: for so long, or until the rules are cleared.

@@ -12,7 +12,7 @@
 //! | `injector` | the rules that are armed, with their counts |
 //! | `interceptor` | for what needs more than rules: sees each request and reply |
 //! | `exchange`, `request`, `reply` | one request, its fault and its reply |
-//! | `log` | the exchanges that passed |
+//! | `log` | the call log: the exchanges that passed |
 //! | `proxy`, `upstream` | the server, and who answers behind it |
 //!
 //! No vendor is known here, and nothing of honey: whoever simulates one implements

@@ -1,12 +1,14 @@
-//! The exchanges that passed.
+//! The call log: the exchanges that passed. The lab, the conformance kit and the contract tests all read this one.
 
 use std::{
     sync::{
         Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
-    time::{Duration, Instant},
+    time::Instant,
 };
+
+use bytes::Bytes;
 
 use crate::{Reply, Request};
 
@@ -15,8 +17,8 @@ use crate::{Reply, Request};
 pub struct Exchange {
     /// When the request had arrived.
     pub arrived: Instant,
-    /// Until the reply was ready.
-    pub took: Duration,
+    /// When the reply was ready; none before, and for ever where the client hung up first.
+    pub answered: Option<Instant>,
     /// The request.
     pub request: Request,
     /// The reply as the client got it, or would have got it; status 0 as long as there is none.
@@ -33,7 +35,7 @@ impl Exchange {
     pub(crate) fn begun(request: Request) -> Self {
         Self {
             arrived: Instant::now(),
-            took: Duration::ZERO,
+            answered: None,
             request,
             reply: Reply::default(),
             handled: false,
@@ -48,17 +50,36 @@ impl Exchange {
     }
 }
 
-/// Exchanges in the order in which their requests arrived.
+/// Exchanges in the order in which their requests arrived. Their bodies are empty, unless [`CallLog::keep_bodies`] was called.
 #[derive(Debug, Default)]
 pub struct CallLog {
     kept: Mutex<Vec<(usize, Exchange)>>,
     total: AtomicUsize,
+    keeps_bodies: AtomicBool,
 }
 
 impl CallLog {
+    /// Keeps the bodies of requests and replies from now on. One may have megabytes.
+    pub fn keep_bodies(&self) {
+        self.keeps_bodies.store(true, Ordering::Relaxed);
+    }
+
     /// Every exchange since the log was cleared, also those without a reply yet.
     pub fn exchanges(&self) -> Vec<Exchange> {
         self.open().iter().map(|(_, exchange)| exchange.clone()).collect()
+    }
+
+    /// Those whose reply was ready, sent or cut, in the order of their replies: the list grows only at its end.
+    pub fn answered(&self) -> Vec<Exchange> {
+        let mut exchanges = self.exchanges();
+        exchanges.retain(|exchange| exchange.answered.is_some());
+        exchanges.sort_by_key(|exchange| exchange.answered);
+        exchanges
+    }
+
+    /// The same of one vendor.
+    pub fn answered_by(&self, vendor: &str) -> Vec<Exchange> {
+        self.answered().into_iter().filter(|exchange| exchange.request.vendor == vendor).collect()
     }
 
     /// Empties the log: only calls that come later are in it.
@@ -75,16 +96,25 @@ impl CallLog {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn copy(&self, exchange: &Exchange) -> Exchange {
+        let mut copy = exchange.clone();
+        if !self.keeps_bodies.load(Ordering::Relaxed) {
+            (copy.request.body, copy.reply.body) = (Bytes::new(), Bytes::new());
+        }
+        copy
+    }
+
     pub(crate) fn begin(&self, exchange: &Exchange) -> usize {
         let mut kept = self.open();
         let number = self.total.fetch_add(1, Ordering::Relaxed);
-        kept.push((number, exchange.clone()));
+        kept.push((number, self.copy(exchange)));
         number
     }
 
     pub(crate) fn end(&self, number: usize, exchange: &Exchange) {
-        if let Some((_, kept)) = self.open().iter_mut().find(|(kept, _)| *kept == number) {
-            kept.clone_from(exchange);
+        if let Some((_, kept)) = self.open().iter_mut().rfind(|(kept, _)| *kept == number) {
+            // The time is read under the lock, so no reply gets before one that somebody has read.
+            *kept = Exchange { answered: Some(Instant::now()), ..self.copy(exchange) };
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Exchange, Reply, Request};
+use crate::{Reply, Request};
 
 /// A simulated vendor.
 #[async_trait]
@@ -15,9 +15,4 @@ pub trait Upstream: Send + Sync {
 
     /// A refusal in the vendor's own form, without acting; an empty code means the usual one.
     fn refuse(&self, request: &Request, status: u16, code: &str, message: &str) -> Reply;
-
-    /// Hears of every exchange, before its reply is sent.
-    fn passed(&self, exchange: &Exchange) {
-        let _ = exchange;
-    }
 }

@@ -87,6 +87,6 @@ pub async fn until(url: &str, authorization: &str, done: impl Fn(&Value) -> bool
 pub fn in_order(lab: &Lab) {
     let violations = lab.violations();
     assert!(violations.is_empty(), "{violations:#?}");
-    let own = lab.call_log().own_violations();
+    let own = lab.event_log().own_violations();
     assert!(own.is_empty(), "{own:#?}");
 }

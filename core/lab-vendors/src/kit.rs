@@ -52,7 +52,7 @@ impl SimulatedVendor for OfLab {
 
     fn census(&self) -> BTreeMap<String, usize> {
         let mut counts: BTreeMap<String, i64> = BTreeMap::new();
-        for event in self.lab.call_log().objects() {
+        for event in self.lab.event_log().objects() {
             let count = counts.entry(event.kind).or_default();
             match event.event {
                 Event::Created => *count += 1,

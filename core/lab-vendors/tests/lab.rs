@@ -45,7 +45,13 @@ async fn the_control_api_injects_and_stops() {
     assert_eq!(send("GET", &url, "", None).await.expect("answer").status, 502);
     assert_eq!(send("GET", &url, "", None).await.expect("answer").status, 401);
     let log = send("GET", &format!("{control}/call-log"), "", None).await.expect("answer");
-    assert_eq!(log.json["calls"][0]["fault"], "bad-gateway");
+    let first = &log.json["calls"][0];
+    let wanted = json!({
+        "at_ms": first["at_ms"].as_u64().expect("a time"), "vendor": "neon", "method": "GET",
+        "template": "/api/v2/projects", "path": "/api/v2/projects", "status": 502,
+        "ms": first["ms"].as_u64().expect("a span"), "operation": "", "agent": "", "fault": "bad-gateway",
+    });
+    assert_eq!(first.to_string(), wanted.to_string());
     let world = send("GET", &format!("{control}/world"), "", None).await.expect("answer");
     assert_eq!(world.json["machines"].as_array().map(Vec::len), Some(3));
     assert_eq!(send("POST", &format!("{control}/stop"), "", None).await.expect("answer").status, 204);

@@ -1,329 +1,65 @@
-//! The lab's call log: every vendor call, every object made or removed, every
-//! instant with a running worker. Append only; tests read them.
+//! What `GET /call-log` answers: the calls of vendors' APIs from the fault proxy's [`CallLog`], and what came of them
+//! from the lab's [`EventLog`]. The lab keeps no list of these calls itself.
 
+mod events;
 mod workers;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeMap;
 
-use bytes::Bytes;
-use serde::Serialize;
+use honey_fault_proxy::{CallLog, Exchange};
+use serde_json::{Value, json};
 
-use crate::kube::Workload;
+use crate::clock::Clock;
 
+pub(crate) use events::excerpt;
+pub use events::{Event, EventLog, ObjectEvent, Violation};
 pub use workers::WorkerSpan;
 
-/// One call of a vendor's API.
-#[derive(Debug, Clone, Serialize)]
-pub struct Call {
-    /// Milliseconds since the lab started, at arrival.
-    pub at_ms: u64,
-    /// Vendor name.
-    pub vendor: String,
-    /// HTTP method.
-    pub method: String,
-    /// Path with identifiers replaced by `{…}` where the route names them.
-    pub template: String,
-    /// Path and query as asked.
-    pub path: String,
-    /// Status answered; 0 when the connection was cut.
-    pub status: u16,
-    /// Milliseconds until the answer.
-    pub ms: u64,
-    /// What was done, e.g. `server.create`.
-    pub operation: String,
-    /// The `User-Agent` of the caller.
-    pub agent: String,
-    /// A fault that changed the answer, by its name.
-    pub fault: Option<String>,
+/// What identifiers begin with, by the name of their vendor.
+pub(crate) type IdPrefixes = BTreeMap<&'static str, &'static [&'static str]>;
+
+/// Both logs as one document. Times are milliseconds since the lab started.
+pub(crate) fn document(calls: &CallLog, events: &EventLog, clock: &Clock, id_prefixes: &IdPrefixes) -> Value {
+    let now_ms = clock.now_ms();
+    let calls: Vec<Value> = calls.answered().iter().map(|one| call(one, clock, id_prefixes)).collect();
+    json!({
+        "calls": calls,
+        "objects": events.objects(),
+        "workers": events.workers(),
+        "violations": events.violations(),
+        "now_ms": now_ms,
+        "overlap_ms": events.overlap_ms(now_ms),
+        "gap_ms": events.gap_ms(now_ms),
+    })
 }
 
-/// What happened to an object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Event {
-    /// It began to exist.
-    Created,
-    /// It was changed in place.
-    Changed,
-    /// It ceased to exist.
-    Deleted,
+/// One call, without its credentials and bodies.
+fn call(exchange: &Exchange, clock: &Clock, id_prefixes: &IdPrefixes) -> Value {
+    let request = &exchange.request;
+    let id_prefixes = id_prefixes.get(request.vendor.as_str()).copied().unwrap_or_default();
+    let took = exchange.answered.unwrap_or(exchange.arrived).duration_since(exchange.arrived);
+    let operation = if exchange.handled { exchange.reply.operation.as_str() } else { "" };
+    json!({
+        "at_ms": clock.ms_at(exchange.arrived),
+        "vendor": request.vendor,
+        "method": request.method,
+        "template": template(&request.path, id_prefixes),
+        "path": request.target,
+        "status": exchange.status(),
+        "ms": u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
+        "operation": operation,
+        "agent": request.header("user-agent").unwrap_or_default(),
+        "fault": exchange.fault,
+    })
 }
 
-/// One line about an object of a vendor.
-#[derive(Debug, Clone, Serialize)]
-pub struct ObjectEvent {
-    /// Milliseconds since the lab started.
-    pub at_ms: u64,
-    /// Vendor name.
-    pub vendor: String,
-    /// Vendor's word for the kind, e.g. `server`.
-    pub kind: String,
-    /// The vendor's identifier.
-    pub id: String,
-    /// The object's name.
-    pub name: String,
-    /// What happened.
-    pub event: Event,
-}
-
-/// A request that broke a vendor's contract.
-#[derive(Debug, Clone, Serialize)]
-pub struct Violation {
-    /// Milliseconds since the lab started.
-    pub at_ms: u64,
-    /// Vendor name.
-    pub vendor: String,
-    /// Method and path.
-    pub request: String,
-    /// `rules` (ours) or the name of a specification file.
-    pub judge: String,
-    /// What is wrong.
-    pub message: String,
-    /// The body as sent, shortened.
-    pub body: String,
-}
-
-/// The call log as one value.
-#[derive(Debug, Clone, Serialize)]
-pub struct Snapshot {
-    /// Every call.
-    pub calls: Vec<Call>,
-    /// Every object event.
-    pub objects: Vec<ObjectEvent>,
-    /// Every span of a worker that goes on until it is stopped.
-    pub workers: Vec<WorkerSpan>,
-    /// Every violation.
-    pub violations: Vec<Violation>,
-}
-
-/// The call log.
-#[derive(Debug, Default)]
-pub struct CallLog {
-    calls: Mutex<Vec<Call>>,
-    objects: Mutex<Vec<ObjectEvent>>,
-    workers: Mutex<Vec<WorkerSpan>>,
-    violations: Mutex<Vec<Violation>>,
-    own_violations: Mutex<Vec<Violation>>,
-}
-
-fn open<T>(page: &Mutex<T>) -> MutexGuard<'_, T> {
-    page.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl CallLog {
-    /// Writes a call down.
-    pub fn call(&self, call: Call) {
-        open(&self.calls).push(call);
-    }
-
-    /// Writes an object event down.
-    pub fn object(&self, event: ObjectEvent) {
-        open(&self.objects).push(event);
-    }
-
-    /// Writes a violation down.
-    pub fn violation(&self, violation: Violation) {
-        open(&self.violations).push(violation);
-    }
-
-    /// Writes down an answer of the lab itself that its vendor's specification
-    /// does not allow.
-    pub(crate) fn own_violation(&self, violation: Violation) {
-        open(&self.own_violations).push(violation);
-    }
-
-    /// Answers of the lab that a vendor's specification does not allow.
-    pub fn own_violations(&self) -> Vec<Violation> {
-        open(&self.own_violations).clone()
-    }
-
-    /// A pod of a singleton began to run.
-    pub fn worker_started(&self, cluster: &str, workload: &Workload, pod: &str, at_ms: u64) {
-        open(&self.workers).push(WorkerSpan {
-            cluster: cluster.to_owned(),
-            workload: workload.clone(),
-            pod: pod.to_owned(),
-            started_ms: at_ms,
-            stopped_ms: None,
-        });
-    }
-
-    /// It stopped. A second call for the same pod changes nothing.
-    pub fn worker_stopped(&self, cluster: &str, workload: &Workload, pod: &str, at_ms: u64) {
-        let mut workers = open(&self.workers);
-        let is_meant = |span: &&mut WorkerSpan| {
-            span.cluster == cluster
-                && span.workload == *workload
-                && span.pod == pod
-                && span.stopped_ms.is_none()
-        };
-        if let Some(span) = workers.iter_mut().rev().find(is_meant) {
-            span.stopped_ms = Some(at_ms);
-        }
-    }
-
-    /// Every call so far.
-    pub fn calls(&self) -> Vec<Call> {
-        open(&self.calls).clone()
-    }
-
-    /// Calls of one vendor so far.
-    pub fn calls_of(&self, vendor: &str) -> Vec<Call> {
-        open(&self.calls).iter().filter(|call| call.vendor == vendor).cloned().collect()
-    }
-
-    /// How often an operation of a vendor was asked for.
-    pub fn count(&self, vendor: &str, operation: &str) -> usize {
-        open(&self.calls).iter().filter(|call| call.vendor == vendor && call.operation == operation).count()
-    }
-
-    /// Every object event so far.
-    pub fn objects(&self) -> Vec<ObjectEvent> {
-        open(&self.objects).clone()
-    }
-
-    /// How many objects of a kind were ever created.
-    pub fn created(&self, vendor: &str, kind: &str) -> usize {
-        self.count_events(vendor, kind, Event::Created)
-    }
-
-    /// How many objects of a kind were ever deleted.
-    pub fn deleted(&self, vendor: &str, kind: &str) -> usize {
-        self.count_events(vendor, kind, Event::Deleted)
-    }
-
-    fn count_events(&self, vendor: &str, kind: &str, event: Event) -> usize {
-        open(&self.objects)
-            .iter()
-            .filter(|line| line.vendor == vendor && line.kind == kind && line.event == event)
-            .count()
-    }
-
-    /// Names that two living objects of one vendor and kind carried at once.
-    pub fn duplicates(&self) -> Vec<(String, String, String)> {
-        let mut living: Vec<(String, String, String, String)> = Vec::new();
-        let mut found = Vec::new();
-        for line in open(&self.objects).iter() {
-            match line.event {
-                Event::Created => {
-                    let twin = living.iter().any(|(vendor, kind, name, id)| {
-                        vendor == &line.vendor && kind == &line.kind && name == &line.name && id != &line.id
-                    });
-                    if twin {
-                        found.push((line.vendor.clone(), line.kind.clone(), line.name.clone()));
-                    }
-                    living.push((line.vendor.clone(), line.kind.clone(), line.name.clone(), line.id.clone()));
-                }
-                Event::Deleted => living.retain(|(vendor, kind, _, id)| {
-                    !(vendor == &line.vendor && kind == &line.kind && id == &line.id)
-                }),
-                Event::Changed => {}
-            }
-        }
-        found
-    }
-
-    /// Every run of a singleton so far.
-    pub fn singletons(&self) -> Vec<WorkerSpan> {
-        open(&self.workers).clone()
-    }
-
-    /// The same of workers, which go on until they are stopped: of all but Jobs.
-    pub fn workers(&self) -> Vec<WorkerSpan> {
-        let mut workers = self.singletons();
-        workers.retain(|span| !span.workload.ends_by_itself());
-        workers
-    }
-
-    /// Milliseconds during which more than one pod of a singleton ran, wherever, of all singletons together; running
-    /// ones count up to `now_ms`.
-    pub fn overlap_ms(&self, now_ms: u64) -> u64 {
-        workers::overlap_ms(&open(&self.workers), now_ms)
-    }
-
-    /// Milliseconds without a worker between the first start and the last
-    /// known instant of one (`now_ms` when none runs any more). Where there are several singletons, of the one that
-    /// was missing longest.
-    pub fn gap_ms(&self, now_ms: u64) -> u64 {
-        workers::gap_ms(&open(&self.workers), now_ms)
-    }
-
-    /// Every violation so far.
-    pub fn violations(&self) -> Vec<Violation> {
-        open(&self.violations).clone()
-    }
-
-    /// A copy of the calls, objects, workers and contract violations that are logged so far.
-    pub fn snapshot(&self) -> Snapshot {
-        Snapshot {
-            calls: self.calls(),
-            objects: self.objects(),
-            workers: self.workers(),
-            violations: self.violations(),
-        }
-    }
-}
-
-/// The start of a body, for [`Violation::body`].
-pub(crate) fn excerpt(body: &Bytes) -> String {
-    String::from_utf8_lossy(body).chars().take(2000).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn workload(kind: &str, name: &str) -> Workload {
-        Workload { kind: kind.into(), namespace: "shop".into(), name: name.into() }
-    }
-
-    #[test]
-    fn overlap_and_gap_of_workers() {
-        let (log, worker) = (CallLog::default(), workload("Deployment", "worker"));
-        log.worker_started("a", &worker, "one", 10);
-        log.worker_stopped("a", &worker, "one", 30);
-        log.worker_started("b", &worker, "two", 50);
-        assert_eq!((log.overlap_ms(60), log.gap_ms(60)), (0, 20));
-        log.worker_started("b", &worker, "three", 55);
-        log.worker_stopped("b", &worker, "three", 58);
-        assert_eq!((log.overlap_ms(60), log.gap_ms(60)), (3, 20));
-    }
-
-    #[test]
-    fn each_singleton_is_counted_for_itself() {
-        let log = CallLog::default();
-        let (worker, queue) = (workload("Deployment", "mail"), workload("StatefulSet", "mail"));
-        let report = workload("CronJob", "report");
-        log.worker_started("a", &worker, "mail-x", 0);
-        log.worker_started("a", &queue, "mail-0", 0);
-        log.worker_started("a", &report, "report-1", 0);
-        log.worker_stopped("a", &report, "report-1", 10);
-        assert_eq!((log.overlap_ms(50), log.gap_ms(50)), (0, 0), "side by side, and a report that is done");
-        // While the worker runs on, the queue is nowhere for a time, and the report is made twice.
-        log.worker_stopped("a", &queue, "mail-0", 20);
-        log.worker_started("b", &queue, "mail-0", 35);
-        log.worker_started("a", &report, "report-2", 30);
-        log.worker_started("b", &report, "report-2", 40);
-        assert_eq!((log.overlap_ms(50), log.gap_ms(50)), (10, 15));
-        assert_eq!((log.workers().len(), log.singletons().len()), (3, 6));
-    }
-
-    #[test]
-    fn twins_are_found_only_while_both_live() {
-        let log = CallLog::default();
-        let line = |id: &str, event| ObjectEvent {
-            at_ms: 0,
-            vendor: "somebody".into(),
-            kind: "server".into(),
-            id: id.into(),
-            name: "node-1".into(),
-            event,
-        };
-        log.object(line("1", Event::Created));
-        log.object(line("1", Event::Deleted));
-        log.object(line("2", Event::Created));
-        assert!(log.duplicates().is_empty());
-        log.object(line("3", Event::Created));
-        assert_eq!(log.duplicates().len(), 1);
-    }
+/// A path with what looks like identifiers replaced.
+fn template(path: &str, id_prefixes: &[&str]) -> String {
+    let named = |segment: &str| {
+        let digits = !segment.is_empty() && segment.bytes().all(|byte| byte.is_ascii_digit());
+        let long = segment.len() >= 20 && segment.bytes().any(|byte| byte.is_ascii_digit());
+        let prefixed = id_prefixes.iter().any(|prefix| segment.starts_with(prefix));
+        digits || long || prefixed
+    };
+    path.split('/').map(|segment| if named(segment) { "{id}" } else { segment }).collect::<Vec<_>>().join("/")
 }

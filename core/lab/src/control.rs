@@ -25,12 +25,14 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::call_log::{self, IdPrefixes};
 use crate::world::World;
 
 #[derive(Clone)]
 struct Held {
     world: Arc<World>,
     faults: Arc<FaultInjector>,
+    id_prefixes: IdPrefixes,
     stop: Arc<watch::Sender<bool>>,
 }
 
@@ -60,18 +62,22 @@ impl Control {
 }
 
 /// Serves the control API on an ephemeral port.
-pub(crate) async fn serve(world: Arc<World>, faults: Arc<FaultInjector>) -> std::io::Result<Control> {
+pub(crate) async fn serve(
+    world: Arc<World>,
+    faults: Arc<FaultInjector>,
+    id_prefixes: IdPrefixes,
+) -> std::io::Result<Control> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let address = listener.local_addr()?;
     let stop = Arc::new(watch::channel(false).0);
     let router = Router::new()
         .route("/faults", post(inject).get(armed).delete(clear))
         .route("/jobs", post(jobs))
-        .route("/call-log", get(call_log))
+        .route("/call-log", get(logs))
         .route("/world", get(show_world))
         .route("/power", post(power))
         .route("/stop", post(end))
-        .with_state(Held { world, faults, stop: stop.clone() });
+        .with_state(Held { world, faults, id_prefixes, stop: stop.clone() });
     let task = tokio::spawn(async move {
         let _ = axum::serve(listener, router).await;
     });
@@ -126,13 +132,8 @@ async fn power(
     Ok(Json(json!({"machines": switched})))
 }
 
-async fn call_log(State(held): State<Held>) -> Json<Value> {
-    let now = held.world.clock.now_ms();
-    let mut whole = serde_json::to_value(held.world.call_log.snapshot()).unwrap_or_default();
-    whole["now_ms"] = json!(now);
-    whole["overlap_ms"] = json!(held.world.call_log.overlap_ms(now));
-    whole["gap_ms"] = json!(held.world.call_log.gap_ms(now));
-    Json(whole)
+async fn logs(State(held): State<Held>) -> Json<Value> {
+    Json(call_log::document(held.faults.log(), &held.world.event_log, &held.world.clock, &held.id_prefixes))
 }
 
 async fn show_world(State(held): State<Held>) -> Json<Value> {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use honey_fault_proxy::{FaultInjector, FaultRule, Reply, Request};
+use honey_fault_proxy::{CallLog, FaultInjector, FaultRule, Reply, Request};
 
-use crate::call_log::{CallLog, Violation};
+use crate::call_log::{EventLog, IdPrefixes, Violation};
 use crate::control;
 use crate::credentials::{Credentials, key_pair};
 use crate::edge::{self, Edge};
@@ -62,6 +62,7 @@ impl Lab {
         let mut secrets = BTreeMap::new();
         let mut plugins = Vec::new();
         let mut spec_files = BTreeMap::new();
+        let mut id_prefixes = IdPrefixes::new();
         let (mut vendors, mut all) = (BTreeMap::new(), Vec::new());
         for setup in setups {
             let name = setup.name();
@@ -74,12 +75,15 @@ impl Lab {
             secrets.insert(name.to_owned(), vendor.secrets());
             plugins.push((name, setup.plugin()));
             spec_files.insert(name, vendor.specs());
+            id_prefixes.insert(name, vendor.id_prefixes());
             all.push(Arc::clone(&vendor));
             let served = serve(name, vendor, around.clone(), faults.clone()).await;
             vendors.insert(name, served.map_err(LabError::io(name))?);
         }
         boxes.resolve_by(&all);
-        let control = control::serve(world.clone(), faults.clone()).await.map_err(LabError::io("control"))?;
+        let control = control::serve(world.clone(), faults.clone(), id_prefixes)
+            .await
+            .map_err(LabError::io("control"))?;
         let edge = edge::serve(world.clone(), all).await.map_err(LabError::io("edge"))?;
         let credentials = Credentials { secrets, private_key, public_key };
         let judge = specs;
@@ -96,9 +100,14 @@ impl Lab {
         &self.boxes
     }
 
-    /// The call log.
+    /// Every call of a vendor's API, as the fault proxy logged it.
     pub fn call_log(&self) -> &CallLog {
-        &self.world.call_log
+        self.faults.log()
+    }
+
+    /// What happened to objects and workers, and the contract violations.
+    pub fn event_log(&self) -> &EventLog {
+        &self.world.event_log
     }
 
     /// `http://127.0.0.1:port` of a vendor.
@@ -153,7 +162,7 @@ impl Lab {
         self.credentials.secrets.get(vendor).and_then(|secrets| secrets.get(name)).map_or("", String::as_str)
     }
 
-    /// What injects the faults of every vendor, and logs their calls where that is asked for.
+    /// What injects the faults of every vendor, and logs their calls.
     pub fn faults(&self) -> &Arc<FaultInjector> {
         &self.faults
     }
@@ -170,7 +179,7 @@ impl Lab {
 
     /// Requests that broke a vendor's contract.
     pub fn violations(&self) -> Vec<Violation> {
-        self.world.call_log.violations()
+        self.world.event_log.violations()
     }
 
     /// Whether requests are judged by the vendors' specifications.

@@ -25,10 +25,10 @@ mod subnet;
 mod vendor;
 pub mod world;
 
-pub use call_log::CallLog;
+pub use call_log::EventLog;
 pub use credentials::Credentials;
 pub use error::LabError;
-pub use honey_fault_proxy::{Effect, FaultRule, Reply, Request, RetryAfter, TaskFault, decode};
+pub use honey_fault_proxy::{CallLog, Effect, FaultRule, Reply, Request, RetryAfter, TaskFault, decode};
 pub use lab::Lab;
 pub use options::LabOptions;
 pub use subnet::Subnet;

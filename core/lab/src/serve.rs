@@ -1,12 +1,12 @@
-//! Serves a vendor over HTTP: its requests are judged by its specification, its
-//! calls are written into the call log. Faults are the proxy's part.
+//! Serves a vendor over HTTP: its requests are judged by its specification.
+//! Faults and the call log are the proxy's part.
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use honey_fault_proxy::{Exchange, FaultInjector, Proxy, Reply, Request, Upstream};
+use honey_fault_proxy::{FaultInjector, Proxy, Reply, Request, Upstream};
 
-use crate::call_log::{Call, Violation, excerpt};
+use crate::call_log::{Violation, excerpt};
 use crate::spec::Specs;
 use crate::vendor::Vendor;
 use crate::world::World;
@@ -53,7 +53,7 @@ pub(crate) async fn serve(
     Ok(Served { proxy, upstream })
 }
 
-/// A vendor with its judges and the call log.
+/// A vendor with its judges.
 struct Simulated {
     name: &'static str,
     vendor: Arc<dyn Vendor>,
@@ -78,22 +78,6 @@ impl Upstream for Simulated {
         self.vendor.finish(request, &mut reply);
         reply
     }
-
-    fn passed(&self, exchange: &Exchange) {
-        let (request, world) = (&exchange.request, &self.around.world);
-        world.call_log.call(Call {
-            at_ms: world.clock.ms_at(exchange.arrived),
-            vendor: request.vendor.clone(),
-            method: request.method.clone(),
-            template: template(&request.path, self.vendor.id_prefixes()),
-            path: request.target.clone(),
-            status: exchange.status(),
-            ms: u64::try_from(exchange.took.as_millis()).unwrap_or(u64::MAX),
-            operation: if exchange.handled { exchange.reply.operation.clone() } else { String::new() },
-            agent: request.header("user-agent").unwrap_or_default().to_owned(),
-            fault: exchange.fault.clone(),
-        });
-    }
 }
 
 /// Judges a request by the vendor's specification and rules, and lets the vendor act.
@@ -116,7 +100,7 @@ async fn act(vendor: &dyn Vendor, around: &Surroundings, request: &Request) -> R
     if let Some(specs) = specs
         && let Some((judge, problem)) = specs.judge_reply(vendor.specs(), request, &reply)
     {
-        around.world.call_log.own_violation(Violation {
+        around.world.event_log.own_violation(Violation {
             at_ms: around.world.clock.now_ms(),
             vendor: request.vendor.clone(),
             request: format!("{} {} -> {}", request.method, request.target, reply.status),
@@ -126,15 +110,4 @@ async fn act(vendor: &dyn Vendor, around: &Surroundings, request: &Request) -> R
         });
     }
     reply
-}
-
-/// A path with what looks like identifiers replaced.
-fn template(path: &str, id_prefixes: &[&str]) -> String {
-    let named = |segment: &str| {
-        let digits = !segment.is_empty() && segment.bytes().all(|byte| byte.is_ascii_digit());
-        let long = segment.len() >= 20 && segment.bytes().any(|byte| byte.is_ascii_digit());
-        let prefixed = id_prefixes.iter().any(|prefix| segment.starts_with(prefix));
-        digits || long || prefixed
-    };
-    path.split('/').map(|segment| if named(segment) { "{id}" } else { segment }).collect::<Vec<_>>().join("/")
 }

@@ -1,4 +1,4 @@
-//! What all parts of a lab share: machines, the clock, the call log, and the two
+//! What all parts of a lab share: machines, the clock, the event log, and the two
 //! seams through which boxes and clusters plug in.
 //!
 //! Vendors register machines here; the [`MachineHost`] (boxes with SSH) is told
@@ -14,7 +14,7 @@ use async_trait::async_trait;
 use honey_fault_proxy::Request;
 use serde::{Deserialize, Serialize};
 
-use crate::call_log::{CallLog, Event, ObjectEvent, Violation, excerpt};
+use crate::call_log::{Event, EventLog, ObjectEvent, Violation, excerpt};
 use crate::clock::Clock;
 use crate::random::Random;
 use crate::subnet::Subnet;
@@ -205,8 +205,8 @@ pub struct World {
     pub seed: u64,
     /// Time.
     pub clock: Clock,
-    /// The call log.
-    pub call_log: CallLog,
+    /// What happened to objects and workers, and the contract violations.
+    pub event_log: EventLog,
     /// Where the lab may keep files of its own.
     pub directory: Option<PathBuf>,
     subnet: Arc<Subnet>,
@@ -250,7 +250,7 @@ impl World {
         Arc::new(Self {
             seed,
             clock: Clock::new(scale),
-            call_log: CallLog::default(),
+            event_log: EventLog::default(),
             directory,
             subnet,
             machines: Mutex::default(),
@@ -425,10 +425,10 @@ impl World {
         self.host().machine_power(self, &machine, on).await
     }
 
-    /// Writes into the call log that a request breaks its vendor's contract. `judge` is `rules` for a rule
+    /// Writes into the event log that a request breaks its vendor's contract. `judge` is `rules` for a rule
     /// of the simulated vendor, else the name of a specification file.
     pub fn note_violation(&self, request: &Request, judge: &str, message: &str) {
-        self.call_log.violation(Violation {
+        self.event_log.violation(Violation {
             at_ms: self.clock.now_ms(),
             vendor: request.vendor.clone(),
             request: format!("{} {}", request.method, request.target),
@@ -438,9 +438,9 @@ impl World {
         });
     }
 
-    /// Writes an object event into the call log.
+    /// Writes an object event into the event log.
     pub fn note(&self, vendor: &str, kind: &str, id: &str, name: &str, event: Event) {
-        self.call_log.object(ObjectEvent {
+        self.event_log.object(ObjectEvent {
             at_ms: self.clock.now_ms(),
             vendor: vendor.to_owned(),
             kind: kind.to_owned(),

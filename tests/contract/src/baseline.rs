@@ -152,7 +152,8 @@ async fn one(
             all.calls.push(calls);
         }
     }
-    all.requests += if subject.vendor.is_empty() { harness.machine.reads() } else { harness.log.total() };
+    all.requests +=
+        if subject.vendor.is_empty() { harness.machine.reads() } else { harness.lab.call_log().total() };
     let broken = harness.lab.violations();
     all.violations.extend(
         broken
@@ -160,7 +161,7 @@ async fn one(
             .filter(|one| one.vendor == subject.vendor)
             .map(|one| format!("{}: {} ({}): {}", scenario.name, one.request, one.judge, one.message)),
     );
-    let duplicates = harness.lab.call_log().duplicates();
+    let duplicates = harness.lab.event_log().duplicates();
     all.problems.extend(
         duplicates.into_iter().map(|(_, kind, name)| format!("{}: two of {kind} `{name}`", scenario.name)),
     );

@@ -8,7 +8,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use honey_fault_proxy::{CallLog, Effect, Exchange, Interception, Interceptor, Request};
+use honey_fault_proxy::{Effect, Exchange, Interception, Interceptor, Request};
 use honey_lab::{Lab, LabOptions};
 use honey_model::{Address, Code, Fault, FaultClass, Found};
 use honey_plugin_host::{
@@ -85,8 +85,6 @@ pub struct Known {
 pub struct Harness {
     /// The world.
     pub lab: Lab,
-    /// What the plugin asked, and what it was told.
-    pub log: Arc<CallLog>,
     /// How the vendor behaves during the last step, where not as usual.
     behaviour: Option<Interception>,
     /// Waits that were skipped.
@@ -175,7 +173,7 @@ impl Harness {
             ..LabOptions::default()
         };
         let lab = Lab::start(options, &(subject.lab)(subject.vendor)).await?;
-        let log = lab.faults().log();
+        lab.call_log().keep_bodies();
         let keep = Arc::new(Keep::default());
         let mut secrets = BTreeMap::new();
         let names = match given {
@@ -218,7 +216,6 @@ impl Harness {
         let plugin = host.load(spec).await?;
         Ok(Self {
             lab,
-            log,
             behaviour: None,
             clock,
             keep,
@@ -280,10 +277,10 @@ impl Harness {
         self.run_at_most(step, 1, Some(ran)).await
     }
 
-    /// How many objects of each kind exist at the vendor by its own books.
+    /// How many objects of each kind exist at the vendor by the lab's event log.
     pub fn living(&self) -> BTreeMap<String, i64> {
         let mut living: BTreeMap<String, i64> = BTreeMap::new();
-        for line in self.lab.call_log().objects() {
+        for line in self.lab.event_log().objects() {
             let change = match line.event {
                 honey_lab::call_log::Event::Created => 1,
                 honey_lab::call_log::Event::Deleted => -1,
@@ -306,7 +303,7 @@ impl Harness {
     /// `earlier` is an earlier call of the same operation.
     async fn run_at_most(&mut self, step: &ScenarioStep, attempts: usize, earlier: Option<&Ran>) -> Ran {
         let before = self.known.get(step.label).cloned();
-        let from = self.log.total();
+        let from = self.lab.call_log().total();
         if earlier.is_none() {
             self.behaviour = step
                 .behaviour
@@ -337,7 +334,7 @@ impl Harness {
         if let Ok(value) = &outcome {
             self.remember(step, value);
         }
-        let exchanges = self.log.exchanges().split_off(from);
+        let exchanges = self.lab.call_log().exchanges().split_off(from);
         Ran {
             outcome,
             earlier,

@@ -111,7 +111,7 @@ impl CrashLab {
         let subnet = self.lab.world().subnet();
         let subnet = subnet.trim_end_matches("0/24");
         let mut living = Living::new();
-        for line in self.lab.call_log().objects() {
+        for line in self.lab.event_log().objects() {
             let name = line.name.replace(subnet, "127.*.*.");
             let count = living.entry((line.vendor, line.kind, name)).or_default();
             match line.event {
@@ -127,7 +127,7 @@ impl CrashLab {
     /// What must hold after any run: `outcome` is what the last command said,
     /// `active` is who must be active.
     pub(super) async fn judge(&self, outcome: &Value, active: &str) -> Result<Verdict, Failure> {
-        let call_log = self.lab.call_log();
+        let event_log = self.lab.event_log();
         let mut problems = Vec::new();
         let mut hold = |holds: bool, problem: String| {
             if !holds {
@@ -141,12 +141,12 @@ impl CrashLab {
         );
         hold(outcome["unfinished"].is_null(), format!("unfinished: {}", outcome["unfinished"]));
         hold(outcome["active"]["name"] == active, format!("active: {}, not {active}", outcome["active"]));
-        for violation in call_log.violations() {
+        for violation in event_log.violations() {
             hold(false, format!("{} {}: {}", violation.vendor, violation.request, violation.message));
         }
-        let twins = call_log.duplicates();
+        let twins = event_log.duplicates();
         hold(twins.is_empty(), format!("twins: {twins:?}"));
-        let running: BTreeSet<String> = call_log
+        let running: BTreeSet<String> = event_log
             .workers()
             .into_iter()
             .filter(|span| span.stopped_ms.is_none())
@@ -159,7 +159,7 @@ impl CrashLab {
         for (name, values) in names {
             hold(values == addresses, format!("{name} holds {values:?}, not {addresses:?} of {active}"));
         }
-        let overlap_ms = call_log.overlap_ms(self.lab.world().clock.now_ms());
+        let overlap_ms = event_log.overlap_ms(self.lab.world().clock.now_ms());
         Ok(Verdict { unreached: false, duplicates: twins.len(), overlap_ms, problems })
     }
 }

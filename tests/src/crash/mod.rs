@@ -107,7 +107,7 @@ impl std::fmt::Display for Point {
     }
 }
 
-/// What the call log says after one point.
+/// What the event log says after one point.
 #[derive(Debug, Default)]
 struct Verdict {
     /// The process ended before its kill point: the run had fewer writes this time.

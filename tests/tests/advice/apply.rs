@@ -16,7 +16,7 @@ fn slow(vendor: &str, method: &str, path: &str) -> FaultRule {
 fn a_build_that_was_stopped_or_killed_is_finished() {
     let scene = Scene::start();
     let apply = scene.begin(&["apply", "--yes"]);
-    scene.until("a server is made", || scene.lab().call_log().created("hetzner", "server") > 0);
+    scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("INT");
     let way = follow(&scene, Choice::First, apply.end().ends(4));
     assert_eq!(way[0], "honey apply --resume");
@@ -49,7 +49,7 @@ fn a_mistake_in_the_configuration_that_only_the_vendor_sees_can_be_corrected() {
     let stopped = scene.honey(&["apply", "--yes"]);
     scene.edit("aws-us-east-9", "aws-us-east-1");
     follow(&scene, Choice::First, stopped);
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.call_log_is_clean();
 }
 
@@ -59,7 +59,7 @@ fn a_damaged_journal_of_a_build_is_set_aside() {
     // This vendor takes no marks: whose a project is, only the operator can say.
     scene.edit("kind = \"database\"\nprotect = true", "kind = \"database\"\nprotect = true\nadopt = true");
     let apply = scene.begin(&["apply", "--yes"]);
-    scene.until("a server is made", || scene.lab().call_log().created("hetzner", "server") > 0);
+    scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("INT");
     apply.end().ends(4);
     damage(&scene, "apply");

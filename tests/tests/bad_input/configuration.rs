@@ -46,7 +46,7 @@ fn a_wrong_configuration_is_refused_with_its_place() {
         assert_outcome(&scene, name, &refused);
         assert_eq!(refused.code, 2, "{}", refused.seen());
     }
-    assert_eq!(scene.lab().call_log().objects().iter().filter(|object| object.vendor != "ovh").count(), 0);
+    assert_eq!(scene.lab().event_log().objects().iter().filter(|object| object.vendor != "ovh").count(), 0);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn two_machines_that_are_one_are_found_out() {
 #[test]
 fn secrets_that_cannot_be_used_are_named() {
     let scene = Scene::start();
-    let before = scene.lab().call_log().objects().len();
+    let before = scene.lab().event_log().objects().len();
     let secret = |name: &str| scene.folder().join("secrets").join(name);
     std::fs::remove_file(secret("hetzner-token")).unwrap();
     let missing = scene.honey(&["plan"]).ends(2);
@@ -95,7 +95,7 @@ fn secrets_that_cannot_be_used_are_named() {
         assert!(!wrong.seen().contains("canary"), "{}", wrong.seen());
         assert_outcome(&scene, &format!("secrets-wrong-{}", arguments[0]), &wrong);
     }
-    assert_eq!(scene.lab().call_log().objects().len(), before, "nothing was made");
+    assert_eq!(scene.lab().event_log().objects().len(), before, "nothing was made");
 }
 
 #[test]

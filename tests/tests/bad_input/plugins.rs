@@ -63,7 +63,7 @@ fn what_is_no_plugin_for_this_honey_is_refused() {
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-file-missing", &refused);
     assert_eq!(refused.code, 2, "{}", refused.seen());
-    assert_eq!(scene.lab().call_log().calls_of("hetzner").len(), 0, "nobody was asked");
+    assert_eq!(scene.lab().call_log().answered_by("hetzner").len(), 0, "nobody was asked");
 }
 
 #[test]
@@ -80,5 +80,5 @@ fn a_plugin_that_asks_for_more_than_it_is_granted_is_refused() {
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-without-its-host", &refused);
     assert_ne!(refused.code, 0, "{}", refused.seen());
-    assert_eq!(scene.lab().call_log().calls_of("hetzner").len(), 0, "nobody was asked");
+    assert_eq!(scene.lab().call_log().answered_by("hetzner").len(), 0, "nobody was asked");
 }

@@ -53,7 +53,7 @@ fn a_state_folder_that_cannot_be_written_stops_before_anything_is_made() {
     read_only(0o700);
     assert_outcome(&scene, "state-folder-read-only", &refused);
     assert_eq!(refused.code, 1, "{}", refused.seen());
-    assert_eq!(scene.lab().call_log().created("hetzner", "ssh-key"), 0);
+    assert_eq!(scene.lab().event_log().created("hetzner", "ssh-key"), 0);
     scene.honey(&["apply", "--yes"]).done();
 }
 
@@ -66,14 +66,14 @@ fn a_disk_that_fills_up_in_the_middle_loses_nothing() {
     let full = through(&scene, "bash", &["-c", script, "bash", "300"], &["apply", "--yes"]);
     assert_outcome(&scene, "disk-full", &full);
     assert_eq!(full.code, 4, "{}", full.seen());
-    let made = scene.lab().call_log().created("hetzner", "server");
+    let made = scene.lab().event_log().created("hetzner", "server");
 
     let resume = scene.honey(&["apply", "--resume"]);
     if resume.code != 0 {
         assert_eq!(made, 0, "what was made is known: {}", resume.seen());
         scene.honey(&["apply", "--yes"]).done();
     }
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
     scene.call_log_is_clean();
 }

@@ -58,13 +58,13 @@ fn passing_faults_are_waited_out() {
         applied.done();
     }
     let hit: std::collections::BTreeSet<String> =
-        scene.lab().call_log().calls().into_iter().filter_map(|call| call.fault).collect();
+        scene.lab().call_log().answered().into_iter().filter_map(|call| call.fault).collect();
     for fault in ["status-429", "cut-before", "cut-after", "status-500", "bad-gateway"] {
         assert!(hit.contains(fault), "{fault} was not met: {hit:?}");
     }
-    let call_log = scene.lab().call_log();
-    assert_eq!(call_log.created("hetzner", "server"), 3);
-    assert_eq!(call_log.created("neon", "project"), 1);
+    let event_log = scene.lab().event_log();
+    assert_eq!(event_log.created("hetzner", "server"), 3);
+    assert_eq!(event_log.created("neon", "project"), 1);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
     scene.call_log_is_clean();
 }
@@ -104,7 +104,7 @@ fn a_failure_stops_only_what_needs_it() {
         .inject(FaultRule::new("hetzner", Effect::status(403)).method("POST").path("/servers").times(0));
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
     assert_outcome(&scene, "apply-stopped", &stopped);
-    assert_eq!(scene.lab().call_log().created("neon", "project"), 1, "the database needs no server");
+    assert_eq!(scene.lab().event_log().created("neon", "project"), 1, "the database needs no server");
     scene.lab().clear_faults();
     scene.honey(&["apply", "--resume"]).done();
     scene.honey(&["plan", "--detailed-exitcode"]).done();

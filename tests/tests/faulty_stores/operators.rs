@@ -116,7 +116,7 @@ impl Team {
             assert!(says_what_is_next(ran), "nobody knows how to go on after `{}`: {story}", ran.line);
         }
         let now = scene.lab().world().clock.now_ms();
-        assert_eq!(scene.lab().call_log().overlap_ms(now), 0, "two workers at once: {story}");
+        assert_eq!(scene.lab().event_log().overlap_ms(now), 0, "two workers at once: {story}");
         follow(scene, Choice::First, scene.honey(&["status"]));
         scene.until("one worker runs", || scene.workers().len() == 1);
         scene.call_log_is_clean();

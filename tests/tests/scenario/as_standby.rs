@@ -9,7 +9,7 @@ fn production_elsewhere_is_left_alone_until_it_is_moved() {
     assert!(applied.seen().contains("production runs outside of honey"), "{}", applied.seen());
     assert!(scene.workers().is_empty(), "{:?}", scene.workers());
     assert!(scene.records().is_empty(), "{:?}", scene.records());
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
 
     // It is remembered, and whoever wants more is told the way.
     scene.honey(&["plan", "--detailed-exitcode"]).done();

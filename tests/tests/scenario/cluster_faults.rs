@@ -210,7 +210,7 @@ fn a_registry_that_is_down_is_reported_before_anything_is_made() {
     scene.lab().inject(FaultRule::new("gitea", Effect::status(503)).times(0));
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
     assert!(refused.seen().contains("gitea") && refused.seen().contains("503"), "{}", refused.seen());
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 0);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
     scene.lab().clear_faults();
     scene.honey(&["plan"]).done();
 }

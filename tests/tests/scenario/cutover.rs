@@ -57,10 +57,10 @@ fn a_standby_is_taken_down_and_its_machines_are_kept() {
     scene.honey(&["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"]).done();
     assert_eq!(scene.addresses("ovh"), machines, "what was paid for stays");
     assert_eq!(
-        scene.lab().call_log().created("ovh", "ssh-key"),
-        scene.lab().call_log().deleted("ovh", "ssh-key")
+        scene.lab().event_log().created("ovh", "ssh-key"),
+        scene.lab().event_log().deleted("ovh", "ssh-key")
     );
-    assert_eq!(scene.lab().call_log().deleted("neon", "project"), 0);
+    assert_eq!(scene.lab().event_log().deleted("neon", "project"), 0);
     let status = scene.honey(&["status", "--json"]).done().json();
     assert!(!status.to_string().contains("ready\":true"), "{status}");
     scene.call_log_is_clean();

@@ -98,7 +98,7 @@ fn begins(scene: &Scene, provider: &str, machines: &str) {
 fn a_first_configuration_is_planned_as_it_is_written_where_machines_are_made() {
     let scene = Scene::start();
     begins(&scene, "hetzner", "");
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 0, "nothing was bought");
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0, "nothing was bought");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn a_missing_key_is_named_as_that() {
 fn the_doctor_only_reads_and_finds_nothing_in_the_lab() {
     let scene = Scene::start();
     let call_log = scene.lab().call_log();
-    let (before, objects) = (call_log.calls().len(), call_log.objects().len());
+    let (before, objects) = (call_log.answered().len(), scene.lab().event_log().objects().len());
     let page = scene.honey(&["doctor", "--json"]).done().json();
     let checks = page["checks"].as_array().unwrap();
     let subjects: Vec<&str> = checks.iter().filter_map(|check| check["subject"].as_str()).collect();
@@ -149,9 +149,9 @@ fn the_doctor_only_reads_and_finds_nothing_in_the_lab() {
     }
     assert_eq!(subjects.iter().filter(|subject| subject.starts_with("ovh/machine/")).count(), 3, "{page:#}");
     assert_eq!(page["outcome"], "ok", "{page:#}");
-    let calls = &call_log.calls()[before..];
+    let calls = &call_log.answered()[before..];
     assert!(calls.len() <= 40, "{} calls: {calls:#?}", calls.len());
-    assert_eq!(call_log.objects().len(), objects, "something was changed");
+    assert_eq!(scene.lab().event_log().objects().len(), objects, "something was changed");
 }
 
 /// Each thing that can be wrong is found beside the others, with a step that fixes it.
@@ -179,12 +179,12 @@ fn the_doctor_names_each_thing_that_is_wrong_and_what_to_do() {
 fn a_configuration_is_validated_without_tokens_and_without_a_network() {
     let scene = Scene::start();
     std::fs::remove_dir_all(scene.folder().join("secrets")).unwrap();
-    let before = scene.lab().call_log().calls().len();
+    let before = scene.lab().call_log().answered().len();
     scene.honey(&["validate"]).done();
     scene.edit("size = ", "siez = ");
     scene.edit("bucket = \"${shared.uploads.id}\"", "bucket = \"${shared.uplods.id}\"");
     let refused = scene.honey(&["validate"]).ends(2);
     assert!(refused.stderr.contains("siez") || refused.stderr.contains("uplods"), "{}", refused.seen());
-    assert_eq!(scene.lab().call_log().calls().len(), before, "somebody was asked");
+    assert_eq!(scene.lab().call_log().answered().len(), before, "somebody was asked");
     assert!(!scene.folder().join(".honey").exists());
 }

@@ -97,7 +97,7 @@ fn an_image_that_is_not_there_is_named_with_everything_that_wants_it() {
     scene.edit(&format!("{API}:9.9.9"), &digest);
     let refused = scene.honey(&["plan", "--json"]).ends(1).seen();
     assert!(refused.contains("HNY0682") && refused.contains(&digest), "{refused}");
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 0);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
 }
 
 /// A project that asks the lab's registry by the plugin for any registry.
@@ -220,7 +220,7 @@ fn an_image_that_was_built_on_an_arm_laptop_is_refused_before_anything_is_made()
     for word in ["HNY0691", "honeydue-api:arm64", "linux/arm64", "Deployment/api containers[api].image"] {
         assert!(refused.seen().contains(word), "{word}: {}", refused.seen());
     }
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 0);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
     scene.call_log_is_clean();
 }
 

@@ -23,7 +23,7 @@ fn begun(scene: &Scene) -> bool {
 fn ctrl_c_ends_with_what_is_in_flight_recorded_and_resume_goes_on() {
     let scene = Scene::start();
     let apply = scene.begin(&["apply", "--yes"]);
-    scene.until("a server is made", || scene.lab().call_log().created("hetzner", "server") > 0);
+    scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("INT");
     let stopped = apply.end().ends(4);
     assert!(stopped.seen().contains("honey apply --resume"), "{}", stopped.seen());
@@ -44,7 +44,7 @@ fn ctrl_c_ends_with_what_is_in_flight_recorded_and_resume_goes_on() {
     assert!(count("operations") > 0 && count("done_before") > 0, "{resumed}");
     assert_eq!(count("operations") + count("done_before"), 97, "{resumed}");
     assert_eq!(resumed["role"], "active");
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
     let nothing = scene.honey(&["apply", "--resume"]).ends(1);
     scene.settings().bind(|| insta::assert_snapshot!("nothing-to-resume", nothing.outcome()));
@@ -55,7 +55,7 @@ fn ctrl_c_ends_with_what_is_in_flight_recorded_and_resume_goes_on() {
 fn a_journal_cut_in_the_middle_of_a_record_is_gone_on_with() {
     let scene = Scene::start();
     let apply = scene.begin(&["apply", "--yes"]);
-    scene.until("a server is made", || scene.lab().call_log().created("hetzner", "server") > 0);
+    scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("KILL");
     assert_eq!(apply.end().code, -1);
     let path = journal(&scene);
@@ -64,7 +64,7 @@ fn a_journal_cut_in_the_middle_of_a_record_is_gone_on_with() {
 
     let resumed = scene.honey(&["apply", "--resume"]).done();
     assert!(resumed.seen().contains("cut short"), "{}", resumed.seen());
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.is_settled();
 }
 
@@ -74,7 +74,7 @@ fn a_journal_damaged_in_its_middle_is_not_guessed_at() {
     // This vendor takes no marks: whose a project is, only the operator can say.
     scene.edit("kind = \"database\"\nprotect = true", "kind = \"database\"\nprotect = true\nadopt = true");
     let apply = scene.begin(&["apply", "--yes"]);
-    scene.until("a server is made", || scene.lab().call_log().created("hetzner", "server") > 0);
+    scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("INT");
     apply.end().ends(4);
     let path = journal(&scene);
@@ -82,15 +82,15 @@ fn a_journal_damaged_in_its_middle_is_not_guessed_at() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(&path, &bytes).unwrap();
-    let made = scene.lab().call_log().objects().len();
+    let made = scene.lab().event_log().objects().len();
     let refused = scene.honey(&["apply", "--resume"]).ends(1);
     scene.settings().bind(|| insta::assert_snapshot!("journal-damaged", refused.outcome()));
-    assert_eq!(scene.lab().call_log().objects().len(), made, "nothing was done");
+    assert_eq!(scene.lab().event_log().objects().len(), made, "nothing was done");
 
     scene.honey(&["apply", "--abandon"]).done();
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(
-        scene.lab().call_log().created("hetzner", "server"),
+        scene.lab().event_log().created("hetzner", "server"),
         3,
         "what was made before is found by its ownership labels"
     );
@@ -106,7 +106,7 @@ fn servers_that_an_abandoned_run_had_ordered_go_with_their_instance() {
         .inject(FaultRule::new("hetzner", Effect::status(403)).method("GET").path("/actions").times(0));
     scene.honey(&["apply", "--yes", "--only", "machines"]).ends(4);
     scene.lab().clear_faults();
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.honey(&["apply", "--abandon"]).done();
     scene.edit("servers = 3", "servers = 1");
     scene

@@ -538,7 +538,7 @@ fn a_source_that_returns_without_a_fence_starts_a_second_worker() {
     let scene = both();
     assert_eq!(the_dead_return(&scene), [false; 3]);
     let lab = scene.lab();
-    scene.until("two workers at once", || lab.call_log().overlap_ms(lab.world().clock.now_ms()) > 0);
+    scene.until("two workers at once", || lab.event_log().overlap_ms(lab.world().clock.now_ms()) > 0);
 }
 
 #[test]

@@ -197,7 +197,7 @@ fn a_dead_server_is_replaced_by_a_new_machine() {
     }
     let new = machine(&scene, "hetzner", "node-3");
     assert_ne!(new.id, old.id);
-    assert_eq!(scene.lab().call_log().deleted("hetzner", "server"), 1);
+    assert_eq!(scene.lab().event_log().deleted("hetzner", "server"), 1);
     let lines = scene.honey(&["node", "list", "--json"]).done().json();
     let ready = lines["nodes"].as_array().unwrap().iter().filter(|line| line["ready"] == true);
     assert_eq!((ready.count(), lines["voters"].as_u64()), (3, Some(3)), "{lines}");

@@ -25,15 +25,15 @@ fn one_of_several_changes_is_applied_and_the_rest_waits() {
     }
     scene.edit(r#"names = ["@", "api", "app", "admin"]"#, r#"names = ["@", "api", "app"]"#);
 
-    let asked = scene.lab().call_log().calls().len();
+    let asked = scene.lab().call_log().answered().len();
     let planned = scene.honey(&["plan", "--only", API, "-o", "api.plan"]).done();
     assert!(planned.stdout.contains("not checked"), "{}", planned.seen());
     scene.honey(&["apply", "api.plan"]).done();
-    let calls = scene.lab().call_log().calls();
+    let calls = scene.lab().call_log().answered();
     // Its registry is signed in to, and asked for its image.
     let of_others = calls[asked..].iter().find(|call| {
-        let is_other = |name: &&str| call.path.contains(&format!("honeydue-{name}"));
-        call.vendor != "gitea" || ["admin", "web", "worker"].iter().any(is_other)
+        let is_other = |name: &&str| call.request.target.contains(&format!("honeydue-{name}"));
+        call.request.vendor != "gitea" || ["admin", "web", "worker"].iter().any(is_other)
     });
     assert!(of_others.is_none(), "{of_others:#?}");
     scene.honey(&["plan", "--only", API, "--detailed-exitcode"]).done();

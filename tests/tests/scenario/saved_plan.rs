@@ -13,7 +13,7 @@ fn a_saved_plan_is_applied_as_it_is_or_refused() {
     altered(&scene);
     of_another_version(&scene);
     assert_eq!(
-        scene.lab().call_log().objects().iter().filter(|object| object.vendor == "hetzner").count(),
+        scene.lab().event_log().objects().iter().filter(|object| object.vendor == "hetzner").count(),
         0
     );
 
@@ -29,7 +29,7 @@ fn a_saved_plan_is_applied_as_it_is_or_refused() {
     assert!(edited.stderr.contains("HNY0280"), "{}", edited.seen());
     scene.write("lab_ed25519.pub", key);
     scene.honey(&["apply", "first.plan"]).done();
-    assert_eq!(scene.lab().call_log().created("hetzner", "server"), 3);
+    assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     let again = scene.honey(&["apply", "first.plan"]).ends(1);
     scene.settings().bind(|| insta::assert_snapshot!("plan-of-an-earlier-state", again.outcome()));
     stale(&scene);

@@ -110,10 +110,10 @@ fn sizes(scene: &Scene) -> Vec<String> {
 
 /// What the vendor was asked to switch and to change, by the machine's id, in order.
 fn switched(scene: &Scene) -> Vec<(String, String)> {
-    let calls = scene.lab().call_log().calls_of("hetzner").into_iter();
-    let done = calls.filter(|call| call.method == "POST" && call.status == 201);
+    let calls = scene.lab().call_log().answered_by("hetzner").into_iter();
+    let done = calls.filter(|call| call.request.method == "POST" && call.status() == 201);
     done.filter_map(|call| {
-        let (server, verb) = call.path.strip_prefix("/v1/servers/")?.split_once("/actions/")?;
+        let (server, verb) = call.request.target.strip_prefix("/v1/servers/")?.split_once("/actions/")?;
         Some((server.to_owned(), verb.to_owned()))
     })
     .collect()
@@ -190,7 +190,7 @@ fn a_machine_that_a_kill_left_off_is_changed_and_switched_on() {
     let scene = applied();
     scene.edit("cpx22", "cpx32");
     let changed = || {
-        let objects = scene.lab().call_log().objects().into_iter();
+        let objects = scene.lab().event_log().objects().into_iter();
         objects.filter(|one| one.kind == "server" && one.event == Event::Changed).count()
     };
     let before = changed();
@@ -343,7 +343,7 @@ fn servers_are_added_and_taken_away() {
     let gone = scene.honey(&[&["apply", "--yes"][..], &named].concat()).done();
     assert_eq!(cluster(&scene).nodes().len(), 3, "no node is left behind: {}", gone.seen());
     assert_eq!(counts(&scene), (3, 3, 0), "{}", nodes(&scene));
-    assert_eq!(scene.lab().call_log().deleted("hetzner", "server"), 2);
+    assert_eq!(scene.lab().event_log().deleted("hetzner", "server"), 2);
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.is_settled();
 }

@@ -42,11 +42,11 @@ fn the_cheapest_that_fits_is_shown_beside_the_next_and_kept() {
 
     // Something cheaper fits by now: machines stay as they are, and nobody is asked for prices.
     scene.edit(LARGE, "cpu = 2\n");
-    let before = scene.lab().call_log().calls_of("hetzner").len();
+    let before = scene.lab().call_log().answered_by("hetzner").len();
     let plan = scene.honey(&["plan", "--only", "machines", "--json"]).done().json();
     assert!(machines(&plan).is_empty(), "{plan:#}");
-    let calls = scene.lab().call_log().calls_of("hetzner");
-    let asked: Vec<&str> = calls[before..].iter().map(|call| call.path.as_str()).collect();
+    let calls = scene.lab().call_log().answered_by("hetzner");
+    let asked: Vec<&str> = calls[before..].iter().map(|call| call.request.target.as_str()).collect();
     assert!(!asked.iter().any(|path| path.contains("pricing") || path.contains("types")), "{asked:?}");
 
     // One that the configuration named for a while: what the machines have counts, not what was chosen before.
@@ -132,7 +132,7 @@ fn a_machine_that_was_ordered_gets_a_larger_plan() {
     let machines_of_backup = ["--provider", "backup", "--only", "machines"];
     let run = |first: &[&str]| scene.honey(&[first, &machines_of_backup].concat());
     run(&["apply", "--yes"]).done();
-    let before = scene.lab().call_log().created("ovh", "vps");
+    let before = scene.lab().event_log().created("ovh", "vps");
     scene.edit("cpu = 4\n", "cpu = 6\n");
     let plan = run(&["plan"]).done();
     for line in
@@ -144,8 +144,8 @@ fn a_machine_that_was_ordered_gets_a_larger_plan() {
     assert!(refused.seen().contains("more than you have accepted"), "{}", refused.seen());
     run(&["apply", "--yes"]).done();
     run(&["plan", "--detailed-exitcode"]).done();
-    assert_eq!(scene.lab().call_log().created("ovh", "vps"), before, "the same service");
-    assert_eq!(scene.lab().call_log().created("ovh", "order"), 2);
+    assert_eq!(scene.lab().event_log().created("ovh", "vps"), before, "the same service");
+    assert_eq!(scene.lab().event_log().created("ovh", "order"), 2);
 
     let gone = scene.honey(&["destroy", "--provider", "backup", "--plan-only", "--allow-active"]).done();
     assert!(gone.stdout.contains("the machine stays, and so does what it costs"), "{}", gone.seen());
@@ -161,7 +161,7 @@ fn an_order_is_not_placed_again_after_its_run_was_abandoned() {
     scene.edit("servers = 3", "servers = 1");
     let machines_of_backup = ["--provider", "backup", "--only", "machines"];
     let run = |first: &[&'static str]| [first, &machines_of_backup].concat();
-    let orders = || scene.lab().call_log().created("ovh", "order");
+    let orders = || scene.lab().event_log().created("ovh", "order");
     scene.lab().inject(FaultRule::new("ovh", Effect::Slow { ms: 600_000 }).method("GET").path("/status"));
     let apply = scene.begin(&run(&["apply", "--yes"]));
     scene.until("it is ordered", || orders() == 1);
@@ -183,7 +183,7 @@ fn costs_of_all_instances_stand_beside_each_other() {
         machines = [{ address = \"192.0.2.1\" }, { address = \"192.0.2.2\" }, { address = \"192.0.2.3\" }]\n\
         \n[plugins.generic-ssh]\nssh = true\n";
     scene.write("honey.toml", scene.read("honey.toml") + others);
-    let (calls, objects) = (scene.lab().call_log().calls().len(), scene.lab().call_log().objects().len());
+    let (calls, objects) = (scene.lab().call_log().answered().len(), scene.lab().event_log().objects().len());
     let page = scene.honey(&["cost"]).done();
     for line in [
         "backup    3 x vps-2025-model1  4.49 EUR      13.47 EUR  the cheapest",
@@ -193,9 +193,9 @@ fn costs_of_all_instances_stand_beside_each_other() {
     ] {
         assert!(page.stdout.contains(line), "{line}\n{}", page.seen());
     }
-    let asked = scene.lab().call_log().calls().len() - calls;
+    let asked = scene.lab().call_log().answered().len() - calls;
     assert!(asked <= 16, "{asked} calls");
-    assert_eq!(scene.lab().call_log().objects().len(), objects, "something was made");
+    assert_eq!(scene.lab().event_log().objects().len(), objects, "something was made");
     let page = scene.honey(&["cost", "--json"]).done().json();
     assert_eq!(page["instances"][1]["total"]["amount_micros"], 21_900_000, "{page:#}");
     assert_eq!(page["instances"][2]["machines"][0]["no-price"], "plugin-tells-none", "{page:#}");

@@ -5,21 +5,21 @@ use honey_tests::scene::Scene;
 #[test]
 fn one_file_builds_two_clusters_and_moves_between_them() {
     let scene = Scene::start();
-    let call_log = || scene.lab().call_log();
+    let event_log = || scene.lab().event_log();
     scene.edit("acknowledge = [\"HNY0681\", \"HNY0695\"]", "acknowledge = [\"HNY0681\"]");
 
     let first = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
     let count = |what: &str| first.stdout.matches(what).count();
     assert_eq!((count("initialises the cluster"), count("joins the cluster")), (1, 2), "{}", first.seen());
-    assert_eq!(call_log().created("hetzner", "server"), 0, "a plan changes nothing");
+    assert_eq!(event_log().created("hetzner", "server"), 0, "a plan changes nothing");
     let applied = scene.honey(&["apply", "--yes", "--json"]).done().json();
     assert_eq!(applied["result"], "done");
     assert!(applied["diagnostics"].to_string().contains("HNY0695"), "what the plan warns of: {applied}");
-    assert_eq!(call_log().created("hetzner", "server"), 3);
+    assert_eq!(event_log().created("hetzner", "server"), 3);
     assert_eq!(scene.workers(), ["hetzner"]);
     let shared: Vec<usize> = [("neon", "project"), ("b2", "bucket"), ("b2", "key"), ("gitea", "token")]
         .iter()
-        .map(|(vendor, kind)| call_log().created(vendor, kind))
+        .map(|(vendor, kind)| event_log().created(vendor, kind))
         .collect();
     assert_eq!(shared, [1, 1, 1, 1]);
     let empty = scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -42,7 +42,7 @@ fn standby(scene: &Scene) {
     assert_eq!(scene.addresses("ovh").len(), 3, "adopted, not ordered");
     assert_eq!(scene.workers(), ["hetzner"]);
     assert!(scene.records().values().all(|values| *values == scene.addresses("hetzner")));
-    assert_eq!(scene.lab().call_log().created("neon", "project"), 1, "what is shared is made once");
+    assert_eq!(scene.lab().event_log().created("neon", "project"), 1, "what is shared is made once");
     let status = scene.honey(&["status", "--json"]).done().json();
     assert_eq!(roles(&status), [("hetzner".into(), "active".into()), ("ovh".into(), "standby".into())]);
     for provider in ["hetzner", "ovh"] {
@@ -76,7 +76,7 @@ fn names_alone(scene: &Scene) {
 
 /// The active cluster is not taken down; a standby is, when it is named.
 fn taken_down(scene: &Scene) {
-    let call_log = || scene.lab().call_log();
+    let event_log = || scene.lab().event_log();
     let refused = scene.honey(&["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"]).ends(1);
     assert!(refused.stderr.contains("HNY0830"), "{}", refused.seen());
     let planned = scene.honey(&["destroy", "--provider", "hetzner", "--plan-only"]).done();
@@ -88,18 +88,18 @@ fn taken_down(scene: &Scene) {
     assert!(planned.stdout.contains(claim), "what is lost stands by itself: {seen}");
     scene.honey(&["destroy", "--provider", "hetzner"]).ends(2);
     scene.honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue"]).ends(1);
-    assert_eq!(call_log().deleted("hetzner", "server"), 0, "without its name nothing is deleted");
+    assert_eq!(event_log().deleted("hetzner", "server"), 0, "without its name nothing is deleted");
     scene.honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner"]).done();
     for kind in ["server", "ssh-key", "firewall"] {
-        assert!(call_log().created("hetzner", kind) > 0, "{kind}");
-        assert_eq!(call_log().created("hetzner", kind), call_log().deleted("hetzner", kind), "{kind}");
+        assert!(event_log().created("hetzner", kind) > 0, "{kind}");
+        assert_eq!(event_log().created("hetzner", kind), event_log().deleted("hetzner", kind), "{kind}");
     }
     let again = ["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner", "--json"];
     assert_eq!(scene.honey(&again).done().json()["instance"], "hetzner", "one document, also for nothing");
     for (vendor, kind) in
         [("neon", "project"), ("b2", "bucket"), ("b2", "key"), ("gitea", "token"), ("ovh", "vps")]
     {
-        assert_eq!(call_log().deleted(vendor, kind), 0, "{vendor} {kind} is not hetzner's");
+        assert_eq!(event_log().deleted(vendor, kind), 0, "{vendor} {kind} is not hetzner's");
     }
     assert_eq!(scene.workers(), ["ovh"]);
     scene.honey(&["plan", "--detailed-exitcode", "--provider", "ovh"]).done();

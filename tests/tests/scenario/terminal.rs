@@ -122,9 +122,9 @@ fn a_watched_status_asks_clusters_again_and_no_vendor_until_ctrl_c() {
     let mut lines = BufReader::new(honey.stdout.take().unwrap()).lines();
     let mut next = || serde_json::from_str::<Value>(&lines.next().unwrap().unwrap()).unwrap();
     let first = next();
-    let calls = scene.lab().call_log().calls().len();
+    let calls = scene.lab().call_log().answered().len();
     assert_eq!(next()["instances"], first["instances"]);
-    assert_eq!(scene.lab().call_log().calls().len(), calls, "only the cluster was asked again");
+    assert_eq!(scene.lab().call_log().answered().len(), calls, "only the cluster was asked again");
     assert!(Command::new("kill").args(["-INT", &honey.id().to_string()]).status().unwrap().success());
     assert_eq!(honey.wait().unwrap().code(), Some(0));
 }

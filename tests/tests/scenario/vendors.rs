@@ -24,8 +24,9 @@ fn a_zone_of_two_hundred_record_sets_is_listed_once() {
     let plan = scene.honey(&["plan", "--json"]).done().json();
     let made = plan["operations"].as_array().unwrap();
     assert!(made.iter().filter(|one| one["kind"] == "record-set").count() >= SETS);
-    let calls = scene.lab().call_log().calls_of("cloudflare");
-    let asked: Vec<String> = calls.iter().map(|call| format!("{} {}", call.method, call.path)).collect();
+    let calls = scene.lab().call_log().answered_by("cloudflare");
+    let asked: Vec<String> =
+        calls.iter().map(|call| format!("{} {}", call.request.method, call.request.target)).collect();
     assert!(asked.len() <= 3, "{} calls: {asked:#?}", asked.len());
 }
 
@@ -36,7 +37,7 @@ fn a_size_that_is_gone_is_refused_before_anything_is_made() {
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
     let seen = refused.seen();
     assert!(seen.contains("HNY0222") && seen.contains("cpx22 (2 cores, 4 GB, 4.29 EUR"), "{seen}");
-    let mut made = scene.lab().call_log().objects();
+    let mut made = scene.lab().event_log().objects();
     made.retain(|one| one.vendor == "hetzner");
     assert!(made.is_empty(), "{made:?}");
     // It is no reason to doubt that nothing runs there.

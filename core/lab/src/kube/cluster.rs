@@ -28,7 +28,7 @@ use super::{
 /// What a cluster is made from.
 #[derive(Clone, Debug)]
 pub struct ClusterOptions {
-    /// Name in the call log.
+    /// Name in the event log.
     pub name: String,
     /// The short join token; random-looking from the seed when empty.
     pub token: String,
@@ -96,7 +96,7 @@ impl SimulatedCluster {
         self.0.served.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Its name in the call log.
+    /// Its name in the event log.
     pub fn name(&self) -> String {
         self.state().name.clone()
     }

@@ -301,7 +301,7 @@ impl State {
         }
     }
 
-    /// For the call log: a singleton's container ended.
+    /// For the event log: a singleton's container ended.
     pub(super) fn stop_run(&mut self, pod_uid: &str) {
         if let Some(run) = self.pods.get_mut(pod_uid).and_then(|runtime| runtime.run.take()) {
             self.observer.stopped(run);

@@ -211,7 +211,7 @@ fn options(world: &World, start: &ServerStart, config: &Map<String, Value>, numb
     }
 }
 
-/// A cluster without servers, with its singletons in the lab's call log.
+/// A cluster without servers, with its singletons in the lab's event log.
 fn create(
     world: &Arc<World>,
     options: &ClusterOptions,
@@ -223,9 +223,9 @@ fn create(
         if let Some(world) = world.upgrade() {
             let now = world.clock.now_ms();
             if run.to.is_none() {
-                world.call_log.worker_started(&run.cluster, &run.workload, &run.pod, now);
+                world.event_log.worker_started(&run.cluster, &run.workload, &run.pod, now);
             } else {
-                world.call_log.worker_stopped(&run.cluster, &run.workload, &run.pod, now);
+                world.event_log.worker_stopped(&run.cluster, &run.workload, &run.pod, now);
             }
         }
     });

@@ -12,7 +12,7 @@ use honey_lab::rules::{self, Problem};
 /// Records that one batch may change on the free plan.
 const BATCH: usize = 200;
 
-/// One change of a batch, for the call log.
+/// One change of a batch, for the event log.
 type Change = (Event, Value);
 
 /// `/zones/{zone}/dns_records…`.

@@ -60,7 +60,7 @@ async fn a_project_is_made_and_filled() {
     ] {
         assert_eq!(call(&lab, "GET", path, None).await.0, 200, "{path}");
     }
-    assert_eq!(lab.call_log().created("neon", "project"), 1);
+    assert_eq!(lab.event_log().created("neon", "project"), 1);
     in_order(&lab);
 }
 
@@ -104,6 +104,6 @@ async fn the_wrapper_is_required_and_pages_have_cursors() {
     assert_eq!(seen.len(), 3);
     let url = format!("{}/api/v2/projects", lab.endpoint("neon"));
     assert_eq!(send("GET", &url, "Bearer no", None).await.expect("answer").status, 401);
-    let own = lab.call_log().own_violations();
+    let own = lab.event_log().own_violations();
     assert!(own.is_empty(), "{own:#?}");
 }

@@ -98,7 +98,7 @@ impl Project {
         Ok(())
     }
 
-    /// Writes an object event into the call log.
+    /// Writes an object event into the event log.
     pub(crate) fn note(&self, kind: &str, object: &Value, event: Event) {
         let id = object["id"].to_string();
         let name = object["name"].as_str().unwrap_or_default();

@@ -74,8 +74,8 @@ async fn a_server_is_made_found_and_deleted() {
     assert_eq!(cloud.settle(&gone["action"]).await["status"], "success");
     assert_eq!(cloud.call("GET", &format!("/servers/{id}"), None).await.0, 404);
     assert_eq!(cloud.call("DELETE", &format!("/firewalls/{wall}"), None).await.0, 204);
-    assert_eq!(cloud.lab.call_log().created("hetzner", "server"), 1);
-    assert_eq!(cloud.lab.call_log().deleted("hetzner", "server"), 1);
+    assert_eq!(cloud.lab.event_log().created("hetzner", "server"), 1);
+    assert_eq!(cloud.lab.event_log().deleted("hetzner", "server"), 1);
     in_order(&cloud.lab);
 }
 
@@ -184,11 +184,11 @@ async fn faults_hit_what_the_script_says() {
     let url = format!("{}/v1/servers", cloud.lab.endpoint("hetzner"));
     cloud.lab.inject(rule(Effect::CutBefore));
     assert!(send("POST", &url, &cloud.token, Some(server("a"))).await.is_err());
-    assert_eq!(cloud.lab.call_log().created("hetzner", "server"), 0);
+    assert_eq!(cloud.lab.event_log().created("hetzner", "server"), 0);
     cloud.lab.clear_faults();
     cloud.lab.inject(rule(Effect::CutAfter));
     assert!(send("POST", &url, &cloud.token, Some(server("a"))).await.is_err());
-    assert_eq!(cloud.lab.call_log().created("hetzner", "server"), 1);
+    assert_eq!(cloud.lab.event_log().created("hetzner", "server"), 1);
     cloud.lab.clear_faults();
     cloud.lab.inject(rule(Effect::FailTask));
     let (_, made) = cloud.call("POST", "/servers", Some(server("b"))).await;
@@ -212,7 +212,7 @@ async fn faults_hit_what_the_script_says() {
     assert!(gateway.status == 502 && gateway.text.contains("<html>"));
     cloud.lab.inject(FaultRule::new("hetzner", Effect::HugeString));
     assert!(send("GET", &url, &cloud.token, None).await.expect("answer").text.len() > 9_000_000);
-    let faults = cloud.lab.call_log().calls().iter().filter(|call| call.fault.is_some()).count();
+    let faults = cloud.lab.call_log().answered().iter().filter(|call| call.fault.is_some()).count();
     assert_eq!(faults, 6);
 }
 

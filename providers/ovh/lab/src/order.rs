@@ -1,5 +1,5 @@
 //! Carts, checkouts and orders. Checking out costs what real money would be;
-//! the call log shows every order.
+//! the event log shows every order.
 
 use honey_lab::{Reply, Request, TaskFault};
 use std::collections::BTreeMap;

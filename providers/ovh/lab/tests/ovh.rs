@@ -143,7 +143,7 @@ async fn an_order_is_paid_and_delivered() {
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
     }
     assert_eq!(call(&lab, "GET", "/vps", None).await.1.as_array().map(Vec::len), Some(4));
-    assert_eq!(lab.call_log().created("ovh", "order"), 1);
+    assert_eq!(lab.event_log().created("ovh", "order"), 1);
     in_order(&lab);
 }
 

@@ -1,0 +1,257 @@
+//! The lab's event log: every object made or removed, every instant with a running worker, every contract
+//! violation. Append only; tests read it. Calls are not in it: the fault proxy logs those.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use serde::Serialize;
+
+use super::workers::{self, WorkerSpan};
+use crate::kube::Workload;
+
+/// What happened to an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Event {
+    /// It began to exist.
+    Created,
+    /// It was changed in place.
+    Changed,
+    /// It ceased to exist.
+    Deleted,
+}
+
+/// One line about an object of a vendor.
+#[derive(Debug, Clone, Serialize)]
+pub struct ObjectEvent {
+    /// Milliseconds since the lab started.
+    pub at_ms: u64,
+    /// Vendor name.
+    pub vendor: String,
+    /// Vendor's word for the kind, e.g. `server`.
+    pub kind: String,
+    /// The vendor's identifier.
+    pub id: String,
+    /// The object's name.
+    pub name: String,
+    /// What happened.
+    pub event: Event,
+}
+
+/// A request that broke a vendor's contract.
+#[derive(Debug, Clone, Serialize)]
+pub struct Violation {
+    /// Milliseconds since the lab started.
+    pub at_ms: u64,
+    /// Vendor name.
+    pub vendor: String,
+    /// Method and path.
+    pub request: String,
+    /// `rules` (ours) or the name of a specification file.
+    pub judge: String,
+    /// What is wrong.
+    pub message: String,
+    /// The body as sent, shortened.
+    pub body: String,
+}
+
+/// What happened in a lab to objects and workers, and which contracts were violated.
+#[derive(Debug, Default)]
+pub struct EventLog {
+    objects: Mutex<Vec<ObjectEvent>>,
+    workers: Mutex<Vec<WorkerSpan>>,
+    violations: Mutex<Vec<Violation>>,
+    own_violations: Mutex<Vec<Violation>>,
+}
+
+fn open<T>(page: &Mutex<T>) -> MutexGuard<'_, T> {
+    page.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl EventLog {
+    /// Writes an object event down.
+    pub fn object(&self, event: ObjectEvent) {
+        open(&self.objects).push(event);
+    }
+
+    /// Writes a violation down.
+    pub fn violation(&self, violation: Violation) {
+        open(&self.violations).push(violation);
+    }
+
+    /// Writes down an answer of the lab itself that its vendor's specification
+    /// does not allow.
+    pub(crate) fn own_violation(&self, violation: Violation) {
+        open(&self.own_violations).push(violation);
+    }
+
+    /// Answers of the lab that a vendor's specification does not allow.
+    pub fn own_violations(&self) -> Vec<Violation> {
+        open(&self.own_violations).clone()
+    }
+
+    /// A pod of a singleton began to run.
+    pub fn worker_started(&self, cluster: &str, workload: &Workload, pod: &str, at_ms: u64) {
+        open(&self.workers).push(WorkerSpan {
+            cluster: cluster.to_owned(),
+            workload: workload.clone(),
+            pod: pod.to_owned(),
+            started_ms: at_ms,
+            stopped_ms: None,
+        });
+    }
+
+    /// It stopped. A second call for the same pod changes nothing.
+    pub fn worker_stopped(&self, cluster: &str, workload: &Workload, pod: &str, at_ms: u64) {
+        let mut workers = open(&self.workers);
+        let is_meant = |span: &&mut WorkerSpan| {
+            span.cluster == cluster
+                && span.workload == *workload
+                && span.pod == pod
+                && span.stopped_ms.is_none()
+        };
+        if let Some(span) = workers.iter_mut().rev().find(is_meant) {
+            span.stopped_ms = Some(at_ms);
+        }
+    }
+
+    /// Every object event so far.
+    pub fn objects(&self) -> Vec<ObjectEvent> {
+        open(&self.objects).clone()
+    }
+
+    /// How many objects of a kind were ever created.
+    pub fn created(&self, vendor: &str, kind: &str) -> usize {
+        self.count_events(vendor, kind, Event::Created)
+    }
+
+    /// How many objects of a kind were ever deleted.
+    pub fn deleted(&self, vendor: &str, kind: &str) -> usize {
+        self.count_events(vendor, kind, Event::Deleted)
+    }
+
+    fn count_events(&self, vendor: &str, kind: &str, event: Event) -> usize {
+        open(&self.objects)
+            .iter()
+            .filter(|line| line.vendor == vendor && line.kind == kind && line.event == event)
+            .count()
+    }
+
+    /// Names that two living objects of one vendor and kind carried at once.
+    pub fn duplicates(&self) -> Vec<(String, String, String)> {
+        let mut living: Vec<(String, String, String, String)> = Vec::new();
+        let mut found = Vec::new();
+        for line in open(&self.objects).iter() {
+            match line.event {
+                Event::Created => {
+                    let twin = living.iter().any(|(vendor, kind, name, id)| {
+                        vendor == &line.vendor && kind == &line.kind && name == &line.name && id != &line.id
+                    });
+                    if twin {
+                        found.push((line.vendor.clone(), line.kind.clone(), line.name.clone()));
+                    }
+                    living.push((line.vendor.clone(), line.kind.clone(), line.name.clone(), line.id.clone()));
+                }
+                Event::Deleted => living.retain(|(vendor, kind, _, id)| {
+                    !(vendor == &line.vendor && kind == &line.kind && id == &line.id)
+                }),
+                Event::Changed => {}
+            }
+        }
+        found
+    }
+
+    /// Every run of a singleton so far.
+    pub fn singletons(&self) -> Vec<WorkerSpan> {
+        open(&self.workers).clone()
+    }
+
+    /// The same of workers, which go on until they are stopped: of all but Jobs.
+    pub fn workers(&self) -> Vec<WorkerSpan> {
+        let mut workers = self.singletons();
+        workers.retain(|span| !span.workload.ends_by_itself());
+        workers
+    }
+
+    /// Milliseconds during which more than one pod of a singleton ran, wherever, of all singletons together; running
+    /// ones count up to `now_ms`.
+    pub fn overlap_ms(&self, now_ms: u64) -> u64 {
+        workers::overlap_ms(&open(&self.workers), now_ms)
+    }
+
+    /// Milliseconds without a worker between the first start and the last
+    /// known instant of one (`now_ms` when none runs any more). Where there are several singletons, of the one that
+    /// was missing longest.
+    pub fn gap_ms(&self, now_ms: u64) -> u64 {
+        workers::gap_ms(&open(&self.workers), now_ms)
+    }
+
+    /// Every violation so far.
+    pub fn violations(&self) -> Vec<Violation> {
+        open(&self.violations).clone()
+    }
+}
+
+/// The start of a body, for [`Violation::body`].
+pub(crate) fn excerpt(body: &Bytes) -> String {
+    String::from_utf8_lossy(body).chars().take(2000).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn workload(kind: &str, name: &str) -> Workload {
+        Workload { kind: kind.into(), namespace: "shop".into(), name: name.into() }
+    }
+
+    #[test]
+    fn overlap_and_gap_of_workers() {
+        let (log, worker) = (EventLog::default(), workload("Deployment", "worker"));
+        log.worker_started("a", &worker, "one", 10);
+        log.worker_stopped("a", &worker, "one", 30);
+        log.worker_started("b", &worker, "two", 50);
+        assert_eq!((log.overlap_ms(60), log.gap_ms(60)), (0, 20));
+        log.worker_started("b", &worker, "three", 55);
+        log.worker_stopped("b", &worker, "three", 58);
+        assert_eq!((log.overlap_ms(60), log.gap_ms(60)), (3, 20));
+    }
+
+    #[test]
+    fn each_singleton_is_counted_for_itself() {
+        let log = EventLog::default();
+        let (worker, queue) = (workload("Deployment", "mail"), workload("StatefulSet", "mail"));
+        let report = workload("CronJob", "report");
+        log.worker_started("a", &worker, "mail-x", 0);
+        log.worker_started("a", &queue, "mail-0", 0);
+        log.worker_started("a", &report, "report-1", 0);
+        log.worker_stopped("a", &report, "report-1", 10);
+        assert_eq!((log.overlap_ms(50), log.gap_ms(50)), (0, 0), "side by side, and a report that is done");
+        // While the worker runs on, the queue is nowhere for a time, and the report is made twice.
+        log.worker_stopped("a", &queue, "mail-0", 20);
+        log.worker_started("b", &queue, "mail-0", 35);
+        log.worker_started("a", &report, "report-2", 30);
+        log.worker_started("b", &report, "report-2", 40);
+        assert_eq!((log.overlap_ms(50), log.gap_ms(50)), (10, 15));
+        assert_eq!((log.workers().len(), log.singletons().len()), (3, 6));
+    }
+
+    #[test]
+    fn twins_are_found_only_while_both_live() {
+        let log = EventLog::default();
+        let line = |id: &str, event| ObjectEvent {
+            at_ms: 0,
+            vendor: "somebody".into(),
+            kind: "server".into(),
+            id: id.into(),
+            name: "node-1".into(),
+            event,
+        };
+        log.object(line("1", Event::Created));
+        log.object(line("1", Event::Deleted));
+        log.object(line("2", Event::Created));
+        assert!(log.duplicates().is_empty());
+        log.object(line("3", Event::Created));
+        assert_eq!(log.duplicates().len(), 1);
+    }
+}
