@@ -58,7 +58,7 @@ checks! {
     ReadAfterCreateEqualsDesired = "read-after-create-equals-desired":
         "what check normalises is what read finds afterwards: a second plan is empty",
         "bring check and read to the same form: same defaults, order, case and units; mark fields that the vendor does not tell back create-only";
-    ApplyTellsWhatReadFinds = "apply-tells-what-read-finds":
+    ApplyReturnsWhatReadFinds = "apply-tells-what-read-finds":
         "apply gives back the same id, attributes and ownership that read finds",
         "build both from the same function over the vendor's answer";
     CreateTwiceMakesOne = "create-twice-makes-one":

@@ -74,8 +74,8 @@ impl Rest {
     }
 
     /// Puts copies of every object of a paged collection before it, without
-    /// what `marks` are in it. Says how many; none where nothing is paged.
-    pub(crate) fn crowd(&self, marks: &[String]) -> usize {
+    /// the `ownership_labels` in it. Says how many; none where nothing is paged.
+    pub(crate) fn crowd(&self, ownership_labels: &[String]) -> usize {
         let mut state = self.state();
         let mut made = 0;
         for (name, collection) in &self.vendor.collections {
@@ -86,8 +86,8 @@ impl Rest {
                 let mut copy = last.clone();
                 copy.id = new_id(collection.ids, state.serial);
                 let mut text = copy.value.to_string();
-                for mark in marks {
-                    text = text.replace(mark.as_str(), "somebody");
+                for label in ownership_labels {
+                    text = text.replace(label.as_str(), "somebody");
                 }
                 copy.value = serde_json::from_str(&text).unwrap_or(Value::Null);
                 copy.value[&collection.id] = id_value(collection.ids, &copy.id);
@@ -248,8 +248,8 @@ impl Rest {
                     Some(Value::Array(items)) => items.iter().any(|item| item.as_str() == Some(wanted)),
                     Some(Value::String(text)) => text == wanted,
                     Some(other) => {
-                        let shown = other.to_string();
-                        shown == wanted
+                        let rendered = other.to_string();
+                        rendered == wanted
                     }
                     None => false,
                 })

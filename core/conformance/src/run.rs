@@ -24,13 +24,13 @@ pub struct Subject {
     pub cache: Option<PathBuf>,
 }
 
-/// Puts a plugin to the test. `tell` hears the name of each kind before it is looked at. What
+/// Puts a plugin to the test. `on_kind` gets the name of each kind before it is checked. What
 /// the plugin does wrong stands in the report.
 ///
 /// # Errors
 /// HNY0488 when the artifact is no plugin or conformance.toml does not fit it; else a fault of
 /// the kit itself, as when its vendor does not start.
-pub async fn run(subject: Subject, tell: &(dyn Fn(&str) + Sync)) -> Result<Report, Fault> {
+pub async fn run(subject: Subject, on_kind: &(dyn Fn(&str) + Sync)) -> Result<Report, Fault> {
     let began = Instant::now();
     let wrong = |why: String| Fault::new(honey_model::FaultClass::Invalid, codes::PLUGIN_NOT_TESTABLE, why);
     let artifact =
@@ -69,7 +69,7 @@ pub async fn run(subject: Subject, tell: &(dyn Fn(&str) + Sync)) -> Result<Repor
                 }
                 continue;
             };
-            tell(&schema.kind);
+            on_kind(&schema.kind);
             tried.push(schema.kind.clone());
             checks::kind(&mut harness, &mut findings, schema, example).await?;
         }

@@ -123,7 +123,7 @@ mod tests {
             faults.add(FaultRule::new("counter", effect));
             ask(&upstream, &faults).await;
         }
-        let seen: Vec<_> = log
+        let logged: Vec<_> = log
             .exchanges()
             .iter()
             .map(|one| (one.fault.clone().unwrap_or_default(), one.handled, one.status()))
@@ -137,7 +137,7 @@ mod tests {
             ("slow", true, 200),
             ("corrupt", true, 200),
         ];
-        assert_eq!(seen, wanted.map(|(name, handled, status)| (name.to_owned(), handled, status)));
+        assert_eq!(logged, wanted.map(|(name, handled, status)| (name.to_owned(), handled, status)));
         assert_eq!(log.exchanges()[3].reply.body, "3 None", "the second of two replies");
         assert_eq!(log.exchanges()[4].reply.body, "4 Fail");
         assert_eq!(upstream.0.load(Ordering::SeqCst), 6);

@@ -91,9 +91,9 @@ impl FaultInjector {
     /// is due decides.
     fn due(&self, request: &Request) -> Option<Effect> {
         let mut found = None;
-        for (rule, seen) in lock(&self.rules).iter_mut().filter(|(rule, _)| rule.matches(request)) {
-            *seen += 1;
-            if rule.is_due(*seen) && found.is_none() {
+        for (rule, matched) in lock(&self.rules).iter_mut().filter(|(rule, _)| rule.matches(request)) {
+            *matched += 1;
+            if rule.is_due(*matched) && found.is_none() {
                 found = Some(rule.effect.clone());
             }
         }

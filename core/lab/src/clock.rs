@@ -15,7 +15,7 @@ tokio::task_local! {
 
 /// The work of vendors.
 #[derive(Debug, Default)]
-struct Work {
+struct BackgroundTasks {
     /// Whether a span lasts until the next turn, however long it is.
     goes_in_turns: bool,
     /// Turns that were taken.
@@ -28,11 +28,11 @@ struct Work {
 }
 
 /// Counts a piece of work until it ends, in whatever way.
-struct Running(Arc<watch::Sender<Work>>);
+struct Running(Arc<watch::Sender<BackgroundTasks>>);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.0.send_modify(|work| work.running = work.running.saturating_sub(1));
+        self.0.send_modify(|tasks| tasks.running = tasks.running.saturating_sub(1));
     }
 }
 
@@ -41,14 +41,14 @@ impl Drop for Running {
 pub struct Clock {
     started: Instant,
     scale: f64,
-    work: Arc<watch::Sender<Work>>,
+    tasks: Arc<watch::Sender<BackgroundTasks>>,
 }
 
 impl Clock {
     /// A clock that starts now; `scale` multiplies every simulated span.
     pub fn new(scale: f64) -> Self {
         let scale = if scale.is_finite() && scale >= 0.0 { scale } else { 1.0 };
-        Self { started: Instant::now(), scale, work: Arc::default() }
+        Self { started: Instant::now(), scale, tasks: Arc::default() }
     }
 
     /// Milliseconds since the lab started (not scaled).
@@ -72,20 +72,20 @@ impl Clock {
             return tokio::time::sleep(self.span(ms)).await;
         }
         let mut turn = 0;
-        self.work.send_modify(|work| {
-            (turn, work.running, work.resting) = (work.turn, work.running - 1, work.resting + 1);
+        self.tasks.send_modify(|tasks| {
+            (turn, tasks.running, tasks.resting) = (tasks.turn, tasks.running - 1, tasks.resting + 1);
         });
-        self.until(|work| work.turn > turn).await;
+        self.until(|tasks| tasks.turn > turn).await;
     }
 
     /// Begins what a vendor goes on with after it has answered.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        if !self.work.borrow().goes_in_turns {
+        if !self.tasks.borrow().goes_in_turns {
             tokio::spawn(task);
             return;
         }
-        self.work.send_modify(|work| work.running += 1);
-        let running = Running(Arc::clone(&self.work));
+        self.tasks.send_modify(|tasks| tasks.running += 1);
+        let running = Running(Arc::clone(&self.tasks));
         tokio::spawn(IN_TURNS.scope((), async move {
             let _running = running;
             task.await;
@@ -94,25 +94,25 @@ impl Clock {
 
     /// From now on each span in the work of a vendor lasts one turn, and no turn passes unless it is granted.
     pub fn go_in_turns(&self) {
-        self.work.send_modify(|work| work.goes_in_turns = true);
+        self.tasks.send_modify(|tasks| tasks.goes_in_turns = true);
     }
 
     /// Lets so many turns pass before the next request is answered. Those that no work needs then are lost.
     pub fn grant(&self, turns: u64) {
-        self.work.send_modify(|work| work.granted = work.granted.saturating_add(turns));
+        self.tasks.send_modify(|tasks| tasks.granted = tasks.granted.saturating_add(turns));
     }
 
     /// Takes the turns that were granted, and ends when all work has ended or waits for another one. At once where work does
     /// not go in turns.
     pub async fn catch_up(&self) {
-        let mut goes_on = self.work.borrow().goes_in_turns;
+        let mut goes_on = self.tasks.borrow().goes_in_turns;
         while goes_on {
-            self.until(|work| work.running == 0).await;
-            self.work.send_modify(|work| match (work.running, work.resting, work.granted) {
-                (0, 0, _) | (0, _, 0) => (goes_on, work.granted) = (false, 0),
+            self.until(|tasks| tasks.running == 0).await;
+            self.tasks.send_modify(|tasks| match (tasks.running, tasks.resting, tasks.granted) {
+                (0, 0, _) | (0, _, 0) => (goes_on, tasks.granted) = (false, 0),
                 (0, resting, granted) => {
-                    (work.running, work.resting, work.granted) = (resting, 0, granted - 1);
-                    work.turn += 1;
+                    (tasks.running, tasks.resting, tasks.granted) = (resting, 0, granted - 1);
+                    tasks.turn += 1;
                 }
                 // Another request was faster.
                 _ => {}
@@ -120,9 +120,9 @@ impl Clock {
         }
     }
 
-    async fn until(&self, holds: impl FnMut(&Work) -> bool) {
+    async fn until(&self, holds: impl FnMut(&BackgroundTasks) -> bool) {
         // The sender is ours, and lives.
-        let _ = self.work.subscribe().wait_for(holds).await;
+        let _ = self.tasks.subscribe().wait_for(holds).await;
     }
 
     /// Wall clock in whole seconds since 1970.

@@ -74,7 +74,7 @@ pub(crate) async fn serve(
         .route("/faults", post(inject).get(armed).delete(clear))
         .route("/jobs", post(jobs))
         .route("/call-log", get(logs))
-        .route("/world", get(show_world))
+        .route("/world", get(describe_world))
         .route("/power", post(power))
         .route("/stop", post(end))
         .with_state(Held { world, faults, id_prefixes, stop: stop.clone() });
@@ -94,8 +94,12 @@ async fn inject(State(held): State<Held>, Json(body): Json<Value>) -> Result<Sta
 }
 
 async fn armed(State(held): State<Held>) -> Json<Value> {
-    let rules: Vec<Value> =
-        held.faults.rules().into_iter().map(|(rule, seen)| json!({"rule": rule, "seen": seen})).collect();
+    let rules: Vec<Value> = held
+        .faults
+        .rules()
+        .into_iter()
+        .map(|(rule, matched)| json!({"rule": rule, "seen": matched}))
+        .collect();
     Json(json!(rules))
 }
 
@@ -136,7 +140,7 @@ async fn logs(State(held): State<Held>) -> Json<Value> {
     Json(call_log::document(held.faults.log(), &held.world.event_log, &held.world.clock, &held.id_prefixes))
 }
 
-async fn show_world(State(held): State<Held>) -> Json<Value> {
+async fn describe_world(State(held): State<Held>) -> Json<Value> {
     Json(json!({
         "pid": std::process::id(),
         "seed": held.world.seed,

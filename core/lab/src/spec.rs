@@ -172,7 +172,7 @@ impl Spec {
     fn parameters<'a>(&'a self, path: &'a Value, operation: &'a Value) -> Vec<&'a Value> {
         [path, operation]
             .into_iter()
-            .filter_map(|holder| holder.get("parameters").and_then(Value::as_array))
+            .filter_map(|parent| parent.get("parameters").and_then(Value::as_array))
             .flatten()
             .map(|parameter| self.resolve(parameter))
             .collect()

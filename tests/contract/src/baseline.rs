@@ -206,24 +206,24 @@ fn template(harness: &Harness, exchange: &Exchange, known_values: &BTreeSet<Stri
     let base = split(harness.subject.base).len();
     let segments = split(path);
     let verb = segments.iter().position(|segment| matches!(*segment, "manifests" | "tags" | "blobs"));
-    let mut shown = Vec::new();
+    let mut parts = Vec::new();
     for (at, segment) in segments.iter().enumerate() {
         let image = segments.first() == Some(&"v2") && at > 0 && verb.is_some_and(|verb| at < verb);
         if image {
             if at == 1 {
-                shown.push("{name}");
+                parts.push("{name}");
             }
         } else if at >= base
             && (known_values.contains(*segment)
                 || verb == Some(at.wrapping_sub(1)) && *segment != "list"
                 || is_value(segment))
         {
-            shown.push("{}");
+            parts.push("{}");
         } else {
-            shown.push(segment);
+            parts.push(segment);
         }
     }
-    Template(format!("/{}", shown.join("/")))
+    Template(format!("/{}", parts.join("/")))
 }
 
 fn is_value(segment: &str) -> bool {

@@ -154,7 +154,7 @@ async fn lose_change(
     }
     let step = &scenario.steps[at];
     let before = harness.known.get(step.label).cloned();
-    let losing = harness.intercept(LostChange { subject, nth, seen: 0 });
+    let losing = harness.intercept(LostChange { subject, nth, changes: 0 });
     let mut ran = harness.run(step).await;
     drop(losing);
     if ran.outcome.is_err() && !matches!(step.expect, Expect::Refused(_)) {
@@ -175,7 +175,7 @@ async fn lose_change(
 struct LostChange {
     subject: &'static Subject,
     nth: usize,
-    seen: usize,
+    changes: usize,
 }
 
 impl Interceptor for LostChange {
@@ -183,7 +183,7 @@ impl Interceptor for LostChange {
         if reads(self.subject, &request.method, &request.path) {
             return None;
         }
-        self.seen += 1;
-        (self.seen == self.nth + 1).then_some(Effect::CutAfter)
+        self.changes += 1;
+        (self.changes == self.nth + 1).then_some(Effect::CutAfter)
     }
 }

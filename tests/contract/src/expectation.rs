@@ -30,7 +30,7 @@ pub fn judge(
         Expect::Nothing if outcome.is_null() => None,
         Expect::Nothing => Some(format!("there is an object: {outcome}")),
         Expect::Done | Expect::Refused(_) => None,
-        Expect::Tells(pointer, value) => {
+        Expect::Returns(pointer, value) => {
             let found = outcome.pointer(pointer);
             (found != Some(value)).then(|| format!("`{pointer}` is {found:?} and not {value}"))
         }

@@ -7,7 +7,7 @@ use honey_model::Fault;
 use honey_plugin_host::SshFacts;
 use serde_json::{Value, json};
 
-/// What the next looks show; the usual machine where nothing is said.
+/// What the next reads return; the usual machine where nothing is said.
 #[derive(Default)]
 pub struct Machine {
     reads: Mutex<usize>,
@@ -15,12 +15,12 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// What the next look shows; several in their order.
-    pub fn show(&self, next: Result<Value, Fault>) {
+    /// Queues what the next read returns; several in their order.
+    pub fn enqueue(&self, next: Result<Value, Fault>) {
         self.next.lock().unwrap_or_else(PoisonError::into_inner).push(next);
     }
 
-    /// How often somebody looked.
+    /// How often its facts were read.
     pub fn reads(&self) -> usize {
         *self.reads.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -163,7 +163,7 @@ pub enum Expect {
     /// Success.
     Done,
     /// Success, with this value at this pointer of the outcome.
-    Tells(&'static str, Value),
+    Returns(&'static str, Value),
 }
 
 impl ScenarioStep {

@@ -107,8 +107,8 @@ impl Case<'_> {
             return Some(format!("the object `{}` does not carry our ownership labels", found.id));
         }
         differences(&self.schema, desired, found).first().map(|change| {
-            let show = |value: &Option<Value>| value.as_ref().map_or("nothing".to_owned(), short);
-            format!("{}: wanted {}, read {}", change.path, show(&change.after), show(&change.before))
+            let render = |value: &Option<Value>| value.as_ref().map_or("nothing".to_owned(), short);
+            format!("{}: wanted {}, read {}", change.path, render(&change.after), render(&change.before))
         })
     }
 

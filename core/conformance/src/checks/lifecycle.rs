@@ -76,7 +76,7 @@ async fn create(case: &mut Case<'_>) -> Option<Found> {
             format!("{}: apply says {:?}, read says {:?}", change.path, change.after, change.before)
         })
     };
-    case.judge(Check::ApplyTellsWhatReadFinds, wrong);
+    case.judge(Check::ApplyReturnsWhatReadFinds, wrong);
     let before = case.harness.census();
     let twice = case.read(Some(&made.id)).await;
     let wrong = match twice {

@@ -14,8 +14,8 @@ pub(crate) async fn check(case: &mut Case<'_>) -> Result<(), Fault> {
         return Ok(());
     }
     let ours = case.ensure().await?;
-    let marks = [ONE.to_owned(), format!("kit/{}", case.kind()), format!("kit__{}", case.kind())];
-    let crowd = case.harness.endpoint().stand_in().map_or(0, |rest| rest.crowd(&marks));
+    let ownership_labels = [ONE.to_owned(), format!("kit/{}", case.kind()), format!("kit__{}", case.kind())];
+    let crowd = case.harness.endpoint().stand_in().map_or(0, |rest| rest.crowd(&ownership_labels));
     if crowd == 0 {
         case.skip(Check::FindsBehindPages, "no collection of conformance.toml has `page`");
         return Ok(());

@@ -58,7 +58,7 @@ impl Write<'_> {
 
     /// What the expressions are about. `object` with its defaults.
     fn variables(&self, object: &Value) -> [(&'static str, Value); 3] {
-        let shown = |object: &Value| match self.subresource {
+        let as_requested = |object: &Value| match self.subresource {
             Some("scale") => scale_of(object),
             _ => object.clone(),
         };
@@ -72,8 +72,8 @@ impl Write<'_> {
             request["subResource"] = json!(subresource);
         }
         [
-            ("object", shown(object)),
-            ("oldObject", self.before.map_or(Value::Null, shown)),
+            ("object", as_requested(object)),
+            ("oldObject", self.before.map_or(Value::Null, as_requested)),
             ("request", request),
         ]
     }

@@ -6,9 +6,9 @@ use serde_json::{Map, Value, json};
 /// Sets `field` of a map unless it is there. A map of nothing says no more than none: clients with types of their own
 /// send `strategy: {}`.
 fn default(object: &mut Value, field: &str, value: Value) {
-    let says_nothing = |found: &Value| found.as_object().is_some_and(Map::is_empty);
+    let is_empty_object = |found: &Value| found.as_object().is_some_and(Map::is_empty);
     if let Value::Object(map) = object
-        && map.get(field).is_none_or(says_nothing)
+        && map.get(field).is_none_or(is_empty_object)
     {
         map.insert(field.to_owned(), value);
     }

@@ -366,7 +366,7 @@ fn decode_level(fields: &Value, path: &mut Path, set: &mut FieldSet) {
 }
 
 /// A path as Kubernetes shows it in a conflict: `.spec.containers[name="api"].image`.
-pub(super) fn show(path: &[PathSegment]) -> String {
+pub(super) fn render(path: &[PathSegment]) -> String {
     let mut text = String::new();
     for step in path {
         match step {
@@ -399,7 +399,7 @@ pub(super) fn show(path: &[PathSegment]) -> String {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{decode, difference, encode, leaves, merge, show};
+    use super::{decode, difference, encode, leaves, merge, render};
     use crate::kube::schema::{Node, built_in};
 
     fn deployment() -> Node {
@@ -426,13 +426,13 @@ mod tests {
                 "k:{\"containerPort\":80,\"protocol\":\"TCP\"}": {".": {}, "f:containerPort": {}},
             }})
         );
-        let shown: Vec<String> = set.iter().map(|path| show(path)).collect();
+        let rendered: Vec<String> = set.iter().map(|path| render(path)).collect();
         assert!(
-            shown.contains(&".spec.template.spec.containers[name=\"api\"].image".to_owned()),
-            "{shown:?}"
+            rendered.contains(&".spec.template.spec.containers[name=\"api\"].image".to_owned()),
+            "{rendered:?}"
         );
-        assert!(shown.contains(&".spec.selector".to_owned()), "a label selector is owned as a whole");
-        assert!(!shown.iter().any(|path| path == ".metadata.name"));
+        assert!(rendered.contains(&".spec.selector".to_owned()), "a label selector is owned as a whole");
+        assert!(!rendered.iter().any(|path| path == ".metadata.name"));
     }
 
     #[test]
@@ -476,9 +476,9 @@ mod tests {
         let new =
             json!({"metadata": {"labels": {"a": "2", "c": "1"}}, "spec": {"replicas": 1, "paused": true}});
         let found = difference(&old, &new, &deployment());
-        let shown = |set: &super::FieldSet| set.iter().map(|path| show(path)).collect::<Vec<_>>();
-        assert_eq!(shown(&found.modified), [".metadata.labels.a"]);
-        assert_eq!(shown(&found.added), [".metadata.labels.c", ".spec.paused"]);
-        assert_eq!(shown(&found.removed), [".metadata.labels.b"]);
+        let rendered = |set: &super::FieldSet| set.iter().map(|path| render(path)).collect::<Vec<_>>();
+        assert_eq!(rendered(&found.modified), [".metadata.labels.a"]);
+        assert_eq!(rendered(&found.added), [".metadata.labels.c", ".spec.paused"]);
+        assert_eq!(rendered(&found.removed), [".metadata.labels.b"]);
     }
 }

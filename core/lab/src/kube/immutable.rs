@@ -83,8 +83,8 @@ fn fixed(before: &Value, after: &Value, pointers: &[&str], causes: &mut Causes) 
     for pointer in pointers {
         let (old, new) = (before.pointer(pointer), after.pointer(pointer));
         if old != new {
-            let shown = new.map_or_else(|| "null".to_owned(), Value::to_string);
-            let why = format!("Invalid value: {shown}: field is immutable");
+            let rendered = new.map_or_else(|| "null".to_owned(), Value::to_string);
+            let why = format!("Invalid value: {rendered}: field is immutable");
             causes.push((pointer[1..].replace('/', "."), why));
         }
     }

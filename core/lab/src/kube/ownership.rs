@@ -105,7 +105,7 @@ pub(super) fn apply(
             .cloned()
             .collect();
         conflicts.extend(
-            lost.iter().map(|path| Conflict { manager: described(entry), field: fields::show(path) }),
+            lost.iter().map(|path| Conflict { manager: described(entry), field: fields::render(path) }),
         );
         entry.set.retain(|path| !lost.contains(path) && !change.removed.contains(path));
     }

@@ -170,9 +170,12 @@ mod tests {
             [("/api/v1/namespaces", "NamespaceList"), ("/api/v1/namespaces/default", "Namespace")]
         {
             assert_eq!(get(&mut state, path, objects)["kind"], kind);
-            let shown = get(&mut state, path, table);
-            assert_eq!((&shown["kind"], &shown["rows"][0]["cells"][0]), (&json!("Table"), &json!("default")));
-            assert!(shown["metadata"]["resourceVersion"].is_string());
+            let response = get(&mut state, path, table);
+            assert_eq!(
+                (&response["kind"], &response["rows"][0]["cells"][0]),
+                (&json!("Table"), &json!("default"))
+            );
+            assert!(response["metadata"]["resourceVersion"].is_string());
         }
     }
 }

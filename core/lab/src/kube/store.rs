@@ -315,7 +315,7 @@ impl State {
         }
         self.at_rest = false;
         let version = self.version;
-        self.changed.send_modify(|seen| *seen = version);
+        self.changed.send_modify(|latest| *latest = version);
     }
 
     /// Serves the kinds that are defined now.

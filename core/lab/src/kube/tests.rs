@@ -182,12 +182,12 @@ async fn job_with(cluster: &SimulatedCluster, name: &str, condition: &str) -> Va
 }
 
 /// Kinds and names of the singletons that ever ran, each once.
-fn seen(cluster: &SimulatedCluster) -> Vec<(String, String)> {
+fn observed_workloads(cluster: &SimulatedCluster) -> Vec<(String, String)> {
     let runs = cluster.singleton_runs().into_iter();
-    let mut seen: Vec<_> = runs.map(|run| (run.workload.kind, run.workload.name)).collect();
-    seen.sort();
-    seen.dedup();
-    seen
+    let mut workloads: Vec<_> = runs.map(|run| (run.workload.kind, run.workload.name)).collect();
+    workloads.sort();
+    workloads.dedup();
+    workloads
 }
 
 #[tokio::test]
@@ -234,7 +234,7 @@ async fn singletons_of_every_kind_are_in_the_log() {
     assert!(running(&cluster, 2).await, "what has ended runs no more: {:?}", cluster.singleton_runs());
     let all =
         [("CronJob", "report"), ("Deployment", "worker"), ("Job", "migrate"), ("StatefulSet", "statefulset")];
-    assert_eq!(seen(&cluster), all.map(|(kind, name)| (kind.to_owned(), name.to_owned())));
+    assert_eq!(observed_workloads(&cluster), all.map(|(kind, name)| (kind.to_owned(), name.to_owned())));
 }
 
 #[tokio::test]

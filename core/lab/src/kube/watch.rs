@@ -23,7 +23,7 @@ pub(super) struct Watch {
     namespace: Option<String>,
     labels: String,
     fields: String,
-    seen: u64,
+    last_version: u64,
     pending: VecDeque<String>,
     changed: watch::Receiver<u64>,
     ends: Instant,
@@ -52,7 +52,7 @@ impl Watch {
             namespace,
             labels,
             fields,
-            seen: if from == 0 { state.version() } else { from },
+            last_version: if from == 0 { state.version() } else { from },
             pending: VecDeque::new(),
             changed: state.subscribe(),
             ends: Instant::now() + Duration::from_secs(timeout.unwrap_or(3600)),
@@ -104,11 +104,11 @@ impl Watch {
             self.over = true;
             return;
         }
-        let first = state.log.partition_point(|change| change.version <= self.seen);
+        let first = state.log.partition_point(|change| change.version <= self.last_version);
         for change in state.log.iter().skip(first) {
             self.consider(change);
         }
-        self.seen = state.version().max(self.seen);
+        self.last_version = state.version().max(self.last_version);
     }
 
     fn consider(&mut self, change: &Change) {
@@ -159,7 +159,7 @@ impl Watch {
                         if watch.bookmarks {
                             let object = json!({
                                 "kind": watch.kind.kind, "apiVersion": watch.kind.api_version(),
-                                "metadata": {"resourceVersion": watch.seen.to_string()},
+                                "metadata": {"resourceVersion": watch.last_version.to_string()},
                             });
                             watch.push("BOOKMARK", &object);
                         }

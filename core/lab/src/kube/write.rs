@@ -214,8 +214,8 @@ fn finish_write(
     if !call.dry() {
         settle(state, key);
     }
-    let shown = if target.subresource.as_deref() == Some("scale") { scale_of(&stored) } else { stored };
-    Ok(ApiResponse::Json(200, shown))
+    let returned = if target.subresource.as_deref() == Some("scale") { scale_of(&stored) } else { stored };
+    Ok(ApiResponse::Json(200, returned))
 }
 
 /// `PATCH` of any form.
@@ -240,9 +240,9 @@ pub(super) fn patch_object(state: &mut State, call: &Call, target: &Target) -> R
     if version.is_string() && *version != before["metadata"]["resourceVersion"] {
         return Err(Refusal::stale(&target.kind, &key.name));
     }
-    let shown =
+    let rendered =
         if call.content_type.contains("strategic") { typed::plain(&change) } else { after.to_string() };
-    let cannot = |why: &str| Refusal::invalid_patch(&shown, why);
+    let cannot = |why: &str| Refusal::invalid_patch(&rendered, why);
     let unknown = read_as(&target.kind, &mut after).map_err(|why| cannot(&why))?;
     judge(call, how, strict_faults(&unknown, &twice)).map_err(|why| cannot(&why))?;
     same_name(&after, &key)?;

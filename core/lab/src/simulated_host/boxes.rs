@@ -223,11 +223,11 @@ mod tests {
         world.create_machine(machine, address).await.unwrap();
         let host = boxes.find("somebody/a").unwrap();
         host.reboot(&world, Duration::from_millis(20)).await;
-        let back = async {
+        let reachable = async {
             while host.boots() < 2 || TcpStream::connect((address, SSH_PORT)).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), back).await.unwrap();
+        tokio::time::timeout(Duration::from_secs(30), reachable).await.unwrap();
     }
 }

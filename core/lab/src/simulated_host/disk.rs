@@ -144,8 +144,8 @@ pub(super) const OWN_LOGIN_KEYS: &str = "/var/lib/honey/login-keys";
 
 /// The key in a line of `authorized_keys`: `type base64`.
 pub(super) fn public_key(line: &str) -> Option<String> {
-    let mut words = line.split_whitespace();
-    Some(format!("{} {}", words.next()?, words.next()?))
+    let mut fields = line.split_whitespace();
+    Some(format!("{} {}", fields.next()?, fields.next()?))
 }
 
 /// What the kernel of an image has by itself.

@@ -33,12 +33,12 @@ pub(super) fn answer(host: &SimulatedHost, disk: &Disk, member: &Value, files: &
         .iter()
         .map(|name| {
             let known = if *name == "sshd" { "ssh" } else { name };
-            let word = match disk.services.get(known) {
+            let status = match disk.services.get(known) {
                 None => "absent",
                 Some(true) => "active",
                 Some(false) => "inactive",
             };
-            ((*name).to_owned(), json!(word))
+            ((*name).to_owned(), json!(status))
         })
         .collect();
     let rules: Vec<Value> = disk
@@ -53,7 +53,7 @@ pub(super) fn answer(host: &SimulatedHost, disk: &Disk, member: &Value, files: &
         .collect();
     let digests: serde_json::Map<String, Value> =
         files.iter().filter_map(|path| Some((path.clone(), json!(disk.digest(path)?)))).collect();
-    let default = |word: &str| if disk.rules.active { word.to_owned() } else { String::new() };
+    let default = |policy: &str| if disk.rules.active { policy.to_owned() } else { String::new() };
     let k3s = disk.k3s.as_ref();
     let machine = host.machine().clone();
     let interfaces: serde_json::Map<String, Value> =

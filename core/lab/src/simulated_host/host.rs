@@ -33,7 +33,7 @@ pub(super) struct SimulatedHost {
     /// Set while it listens; ends the listener.
     pub(super) listening: Mutex<Option<watch::Sender<bool>>>,
     /// One writer at a time, as on a real host.
-    pub(super) work: tokio::sync::Mutex<()>,
+    pub(super) write_lock: tokio::sync::Mutex<()>,
     commands: Mutex<Vec<String>>,
     boots: AtomicU32,
     /// Whether its k3s waits for a start fence.
@@ -50,7 +50,7 @@ impl SimulatedHost {
             pending: Mutex::default(),
             sockets: Mutex::default(),
             listening: Mutex::default(),
-            work: tokio::sync::Mutex::default(),
+            write_lock: tokio::sync::Mutex::default(),
             commands: Mutex::default(),
             boots: AtomicU32::new(1),
             waits: AtomicBool::new(false),

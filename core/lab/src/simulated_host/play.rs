@@ -67,8 +67,8 @@ pub(super) async fn run(
             true
         }
         other => {
-            let word = other.split_whitespace().next().unwrap_or_default().to_owned();
-            sink.noise(&format!("sh: 1: {word}: not found\n")).await;
+            let program = other.split_whitespace().next().unwrap_or_default().to_owned();
+            sink.noise(&format!("sh: 1: {program}: not found\n")).await;
             return 127;
         }
     };
@@ -124,7 +124,7 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
             }
             Function::Lock => {
                 let wait = Duration::from_secs(call.argument(0).parse().unwrap_or(0));
-                match tokio::time::timeout(wait, host.work.lock()).await {
+                match tokio::time::timeout(wait, host.write_lock.lock()).await {
                     Ok(guard) => {
                         writing = Some(guard);
                         Ended::Silent
@@ -169,16 +169,16 @@ async fn play(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call], sin
                 number += 1;
             }
             Ended::Result(text) => {
-                let Returns::Result(word) = call.function.answer() else {
+                let Returns::Result(result_name) = call.function.answer() else {
                     sink.noise(&format!("sh: the table of calls knows no result of {call:?}\n")).await;
                     return 70;
                 };
-                sink.print_line(&format!("{word} {text}")).await;
+                sink.print_line(&format!("{result_name} {text}")).await;
             }
             Ended::Silent => {}
-            Ended::Failed(word, text, noise) => {
+            Ended::Failed(reason, text, noise) => {
                 sink.noise(&noise).await;
-                sink.print_line(&format!("{number} failed {word} {text}")).await;
+                sink.print_line(&format!("{number} failed {reason} {text}")).await;
                 return 70;
             }
         }

@@ -25,12 +25,12 @@ pub(super) enum Ended {
     Result(String),
     /// Nothing to say.
     Silent,
-    /// `honey <n> failed <word> <text>`, and what the tools printed.
+    /// `honey <n> failed <reason> <text>`, and what the tools printed.
     Failed(&'static str, String, String),
 }
 
-pub(super) fn failed(word: &'static str, text: impl Into<String>) -> Ended {
-    Ended::Failed(word, text.into(), String::new())
+pub(super) fn failed(reason: &'static str, text: impl Into<String>) -> Ended {
+    Ended::Failed(reason, text.into(), String::new())
 }
 
 fn disk_full() -> Ended {
@@ -291,12 +291,12 @@ pub(super) fn firewall(host: &std::sync::Arc<SimulatedHost>, call: &Call) -> End
 
 pub(super) fn confirm(host: &SimulatedHost) -> Ended {
     let mut disk = host.disk();
-    let word = if disk.armed.take().is_some() {
+    let outcome = if disk.armed.take().is_some() {
         "yes"
     } else if disk.restored {
         "restored"
     } else {
         "idle"
     };
-    Ended::Result(word.to_owned())
+    Ended::Result(outcome.to_owned())
 }

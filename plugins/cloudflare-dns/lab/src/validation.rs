@@ -102,12 +102,12 @@ fn of_parts(kind: &str, data: &Value) -> Option<String> {
         "HTTPS" | "SVCB" => &["priority", "target", "value"],
         _ => return None,
     };
-    let word = |name: &&str| match &data[*name] {
+    let render = |name: &&str| match &data[*name] {
         Value::String(text) if kind == "CAA" && *name == "value" => format!("\"{text}\""),
         Value::String(text) => text.clone(),
         other => other.to_string(),
     };
-    data.is_object().then(|| names.iter().map(word).collect::<Vec<_>>().join(" "))
+    data.is_object().then(|| names.iter().map(render).collect::<Vec<_>>().join(" "))
 }
 
 /// Judges a normal record by itself.

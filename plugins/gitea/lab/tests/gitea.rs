@@ -29,9 +29,11 @@ async fn a_token_opens_the_registry() {
     assert_eq!((list.header("x-total-count"), &list.json[0]["sha1"]), ("1", &json!("")));
 
     let manifest = format!("{origin}/v2/admin/honeydue-api/manifests/latest");
-    let closed = send("HEAD", &manifest, "", None).await.expect("answer");
-    assert_eq!(closed.status, 401);
-    assert!(closed.header("www-authenticate").starts_with(&format!("Bearer realm=\"{origin}/v2/token\"")));
+    let unauthorized = send("HEAD", &manifest, "", None).await.expect("answer");
+    assert_eq!(unauthorized.status, 401);
+    assert!(
+        unauthorized.header("www-authenticate").starts_with(&format!("Bearer realm=\"{origin}/v2/token\""))
+    );
     let door =
         format!("{origin}/v2/token?service=container_registry&scope=repository:admin/honeydue-api:pull");
     let key = send("GET", &door, &basic("admin", &secret), None).await.expect("answer");

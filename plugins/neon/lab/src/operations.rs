@@ -114,8 +114,8 @@ pub(super) fn route(account: &Arc<Account>, request: &Request, id: &str, rest: &
     let project = find(&mut projects, id)?;
     match (request.method.as_str(), rest) {
         ("GET", []) => {
-            let (shown, pagination) = paged(request, project.operations.clone(), (1000, 1000))?;
-            let body = json!({"operations": shown, "pagination": pagination});
+            let (page, pagination) = paged(request, project.operations.clone(), (1000, 1000))?;
+            let body = json!({"operations": page, "pagination": pagination});
             Ok(Reply::json(200, &body).doing("operation.list"))
         }
         ("GET", [operation]) => match project.operations.iter().find(|found| found["id"] == *operation) {

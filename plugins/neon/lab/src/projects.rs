@@ -74,9 +74,9 @@ fn list(account: &Arc<Account>, request: &Request) -> Handled {
             })
         })
         .collect();
-    let (shown, pagination) = paged(request, found, (10, 400))?;
+    let (page, pagination) = paged(request, found, (10, 400))?;
     let body = json!({
-        "projects": shown,
+        "projects": page,
         "pagination": pagination,
         "applications": {},
         "integrations": {},

@@ -18,7 +18,7 @@ async fn settle(lab: &Lab, operations: &Value) {
         let text = |key: &str| operation[key].as_str().expect("text").to_owned();
         let path = format!("/projects/{}/operations/{}", text("project_id"), text("id"));
         let url = format!("{}/api/v2{path}", lab.endpoint("neon"));
-        until(&url, &token, |seen| seen["operation"]["status"] == "finished").await;
+        until(&url, &token, |body| body["operation"]["status"] == "finished").await;
     }
 }
 
@@ -89,7 +89,7 @@ async fn the_wrapper_is_required_and_pages_have_cursors() {
     for _ in 0..3 {
         assert_eq!(call(&lab, "POST", "/projects", Some(json!({"project": {}}))).await.0, 201);
     }
-    let mut seen = Vec::new();
+    let mut listed = Vec::new();
     let mut cursor = String::new();
     loop {
         let path = format!("/projects?limit=2&cursor={cursor}");
@@ -98,10 +98,10 @@ async fn the_wrapper_is_required_and_pages_have_cursors() {
         if found.is_empty() {
             break;
         }
-        seen.extend(found);
+        listed.extend(found);
         cursor = page["pagination"]["cursor"].as_str().expect("cursor").to_owned();
     }
-    assert_eq!(seen.len(), 3);
+    assert_eq!(listed.len(), 3);
     let url = format!("{}/api/v2/projects", lab.endpoint("neon"));
     assert_eq!(send("GET", &url, "Bearer no", None).await.expect("answer").status, 401);
     let own = lab.event_log().own_violations();

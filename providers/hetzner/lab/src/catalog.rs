@@ -73,7 +73,7 @@ pub(super) fn route(_project: &Arc<Project>, request: &Request, path: &[&str]) -
             for key in ["architecture", "type"] {
                 let wanted: Vec<&str> = request.queries(key).collect();
                 if !wanted.is_empty() {
-                    found.retain(|image| wanted.iter().any(|word| image[key] == *word));
+                    found.retain(|image| wanted.iter().any(|choice| image[key] == *choice));
                 }
             }
             paging::list(request, "images", found)

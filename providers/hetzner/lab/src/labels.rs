@@ -59,9 +59,9 @@ fn satisfies(term: &str, labels: &Value) -> Result<bool, String> {
     if let Some((head, list)) = term.split_once('(') {
         let list = list.strip_suffix(')').ok_or("unclosed list")?;
         let mut parts = head.split_whitespace();
-        let (key, word) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+        let (key, operator) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
         let within = value_of(key).is_some_and(|value| list.split(',').any(|item| item.trim() == value));
-        return match word {
+        return match operator {
             "in" => Ok(within),
             "notin" => Ok(!within),
             _ => Err(format!("{term}: neither in nor notin")),

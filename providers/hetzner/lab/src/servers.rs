@@ -336,8 +336,8 @@ fn delete(project: &Arc<Project>, request: &Request, id: &str) -> Handled {
                 list.retain(|entry| entry["server"]["id"] != number);
             }
         }
-        for holder in networks.values_mut().chain(placement_groups.values_mut()) {
-            if let Some(list) = holder["servers"].as_array_mut() {
+        for group in networks.values_mut().chain(placement_groups.values_mut()) {
+            if let Some(list) = group["servers"].as_array_mut() {
                 list.retain(|held| *held != number);
             }
         }

@@ -25,7 +25,7 @@ impl Cloud {
 
     async fn settle(&self, action: &Value) -> Value {
         let url = format!("{}/v1/actions/{}", self.lab.endpoint("hetzner"), action["id"]);
-        until(&url, &self.token, |seen| seen["action"]["status"] != "running").await["action"].clone()
+        until(&url, &self.token, |body| body["action"]["status"] != "running").await["action"].clone()
     }
 }
 

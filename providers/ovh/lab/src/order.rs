@@ -181,9 +181,9 @@ fn upgrade(account: &Arc<Account>, request: &Request, service: &str, rest: &[&st
         read_only: true,
         items: BTreeMap::from([(1, item)]),
     };
-    let shown = |order| json!({"operation": null, "order": preview(&cart, order)});
+    let reply_body = |order| json!({"operation": null, "order": preview(&cart, order)});
     match request.method.as_str() {
-        "GET" => Ok(Reply::json(200, &shown(None)).doing("upgrade.preview")),
+        "GET" => Ok(Reply::json(200, &reply_body(None)).doing("upgrade.preview")),
         "POST" => {
             let options = body(account, request, "ovh/upgrade", || {
                 let paid = json!({"type": "boolean"});
@@ -196,7 +196,7 @@ fn upgrade(account: &Arc<Account>, request: &Request, service: &str, rest: &[&st
             if options["autoPayWithPreferredPaymentMethod"] == true {
                 pay(account, number, request.task);
             }
-            Ok(Reply::json(200, &shown(Some(number))).doing("upgrade.order"))
+            Ok(Reply::json(200, &reply_body(Some(number))).doing("upgrade.order"))
         }
         _ => Err(unknown_route(request)),
     }

@@ -65,14 +65,14 @@ where
     drop(state);
     let (inner, name, fault) = (account.clone(), service.to_owned(), request.task);
     inner.world.clock.clone().spawn(async move {
-        let set = |state: &'static str, progress: u8, shown: Option<&'static str>| {
+        let set = |state: &'static str, progress: u8, service_state: Option<&'static str>| {
             if let Some(service) = inner.state().services.get_mut(&name) {
                 if let Some(task) = service.tasks.iter_mut().find(|task| task.id == id) {
                     task.state = state;
                     task.progress = progress;
                 }
-                if let Some(shown) = shown {
-                    service.state = shown;
+                if let Some(service_state) = service_state {
+                    service.state = service_state;
                 }
             }
         };

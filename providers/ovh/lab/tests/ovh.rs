@@ -86,11 +86,11 @@ async fn three_services_run_and_can_be_rebuilt() {
     let (status, task) = call(&lab, "POST", &path, Some(body)).await;
     assert_eq!((status, &task["state"]), (200, &json!("todo")), "{task}");
     loop {
-        let (_, seen) = call(&lab, "GET", &format!("/vps/{name}/tasks/{}", task["id"]), None).await;
-        if seen["state"] == "done" {
+        let (_, observed) = call(&lab, "GET", &format!("/vps/{name}/tasks/{}", task["id"]), None).await;
+        if observed["state"] == "done" {
             break;
         }
-        assert_ne!(seen["state"], "error");
+        assert_ne!(observed["state"], "error");
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
     }
     let machine = lab.world().machine(&format!("ovh/{name}")).expect("machine");
@@ -156,8 +156,8 @@ async fn a_stuck_task_stays() {
     let (_, task) = call(&lab, "POST", &format!("/vps/{name}/reboot"), None).await;
     for _ in 0..20 {
         tokio::task::yield_now().await;
-        let (_, seen) = call(&lab, "GET", &format!("/vps/{name}/tasks/{}", task["id"]), None).await;
-        assert!(seen["state"] == "todo" || seen["state"] == "doing");
+        let (_, observed) = call(&lab, "GET", &format!("/vps/{name}/tasks/{}", task["id"]), None).await;
+        assert!(observed["state"] == "todo" || observed["state"] == "doing");
     }
     let (status, busy) = call(&lab, "POST", &format!("/vps/{name}/stop"), None).await;
     assert_eq!((status, &busy["class"]), (409, &json!("Client::Conflict")));

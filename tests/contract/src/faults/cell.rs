@@ -131,8 +131,8 @@ impl Injected {
     fn tally(&self, harness: &Harness) -> Tally {
         match self {
             Self::Rule { skip, times } => {
-                let seen = harness.lab.faults().rules().first().map_or(0, |(_, seen)| *seen);
-                let sent = usize::try_from(seen).unwrap_or(usize::MAX).saturating_sub(*skip);
+                let matched = harness.lab.faults().rules().first().map_or(0, |(_, matched)| *matched);
+                let sent = usize::try_from(matched).unwrap_or(usize::MAX).saturating_sub(*skip);
                 Tally { hits: times.map_or(sent, |times| sent.min(times)), sent }
             }
             Self::Watcher { tally, .. } => *tally.lock().unwrap_or_else(PoisonError::into_inner),
@@ -203,7 +203,11 @@ pub(super) async fn run(
         fault: ran.outcome.as_ref().err().filter(|fault| !meant(fault.code.as_str())),
         absorbed: matches!(step.expect, Expect::Refused(_))
             || (subject.absorbs)(&one.method, &path, status, ""),
-        tells: subject.limited.0.iter().any(|(name, _)| ["ratelimit-reset", "retry-after"].contains(name)),
+        names_wait: subject
+            .limited
+            .0
+            .iter()
+            .any(|(name, _)| ["ratelimit-reset", "retry-after"].contains(name)),
     });
     let outcome = match judged {
         Ok(outcome) => outcome,

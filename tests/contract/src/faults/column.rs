@@ -92,12 +92,12 @@ impl Column {
     }
 
     /// The shortest wait in seconds after each hit, where the vendor asked for
-    /// one; `tells` whether its own form does.
-    pub fn asked_seconds(self, tells: bool) -> u64 {
+    /// one; `names_wait` whether its own form does.
+    pub fn asked_seconds(self, names_wait: bool) -> u64 {
         match self {
             // A date in 5 s, in whole seconds; on a busy machine some of them are over when it is read.
             Self::LimitedSeconds | Self::LimitedDate => 2,
-            Self::LimitedVendor if tells => 1,
+            Self::LimitedVendor if names_wait => 1,
             _ => 0,
         }
     }

@@ -73,7 +73,7 @@ pub async fn run(
     let mut running = futures::stream::iter(work.map(rehearse)).buffer_unordered(AT_ONCE);
     while let Some((row, column, outcome)) = running.next().await {
         cells[row][column] = match outcome? {
-            Ok(outcome) => outcome.word().to_owned(),
+            Ok(outcome) => outcome.label().to_owned(),
             Err(message) => {
                 let one = &baseline.uses[rows[row]];
                 let head = COLUMNS[column].head();

@@ -38,8 +38,8 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Its word in the table.
-    pub fn word(self) -> &'static str {
+    /// Its label in the table.
+    pub fn label(self) -> &'static str {
         match self {
             Self::Retry => "retry",
             Self::Wait => "wait",
@@ -71,7 +71,7 @@ pub struct Met<'a> {
     /// Whether success is right although every answer was this refusal.
     pub absorbed: bool,
     /// Whether the vendor's own form of "too many requests" tells a wait.
-    pub tells: bool,
+    pub names_wait: bool,
 }
 
 /// What is wrong where the request was never made.
@@ -178,7 +178,7 @@ fn limited(met: &Met<'_>) -> Result<Outcome, String> {
         return Err("it was never asked again".to_owned());
     }
     let hits = u32::try_from(met.hits).unwrap_or(u32::MAX);
-    let least = Duration::from_secs(met.column.asked_seconds(met.tells)) * hits;
+    let least = Duration::from_secs(met.column.asked_seconds(met.names_wait)) * hits;
     if met.waited + met.passed < least || met.waited.is_zero() {
         return Err(format!("it waited {:?} and was asked to wait {least:?}", met.waited));
     }
@@ -218,7 +218,7 @@ mod tests {
             passed: Duration::ZERO,
             fault,
             absorbed: false,
-            tells: true,
+            names_wait: true,
         }
     }
 

@@ -38,7 +38,7 @@ pub(super) async fn fill(
     let mut cells = Vec::new();
     for column in COLUMNS {
         let Some(class) = class(column) else {
-            cells.push(rule::Outcome::Nothing.word().to_owned());
+            cells.push(rule::Outcome::Nothing.label().to_owned());
             continue;
         };
         let mut harness = Harness::start(workshop, subject, Setup::default()).await?;
@@ -47,7 +47,7 @@ pub(super) async fn fill(
             honey_model::codes::SSH_REFUSED,
             "203.0.113.7: \u{1b}[31ma rehearsal's refusal",
         );
-        harness.machine.show(match column {
+        harness.machine.enqueue(match column {
             Column::BadGateway => Ok(json!({"addresses": 7})),
             _ => Err(fault),
         });

@@ -168,9 +168,9 @@ fn by_shape(baseline: &Baseline, example: &Example, body: &Value) -> Result<Vec<
             }
         }
     }
-    let shown: Vec<&str> = fields.keys().take(5).map(String::as_str).collect();
+    let first_fields: Vec<&str> = fields.keys().take(5).map(String::as_str).collect();
     let of = resource.map(|resource| format!(" of `{resource}`")).unwrap_or_default();
-    Err(format!("no answer{of} that the plugin asks for has the fields {}", shown.join(", ")))
+    Err(format!("no answer{of} that the plugin asks for has the fields {}", first_fields.join(", ")))
 }
 
 /// Whether an answer has the fields of another, but for what may be left out.

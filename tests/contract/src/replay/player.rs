@@ -52,7 +52,7 @@ struct Player {
     example: Example,
     inside: Option<String>,
     origin: String,
-    seen: usize,
+    matched: usize,
     clock: honey_lab::clock::Clock,
     received: Arc<Mutex<(usize, Value)>>,
 }
@@ -152,8 +152,8 @@ impl Interceptor for Player {
             return;
         }
         if self.concerns(request) {
-            let due = self.seen == self.one.nth;
-            self.seen += 1;
+            let due = self.matched == self.one.nth;
+            self.matched += 1;
             if due && self.manner != Manner::Insisting {
                 let (mut headers, body) = self.give(&reply.body);
                 for (name, value) in std::mem::take(&mut reply.headers) {
@@ -275,7 +275,7 @@ async fn once(
         example: example.clone(),
         inside: place.inside.clone(),
         origin: harness.lab.endpoint(subject.vendor),
-        seen: 0,
+        matched: 0,
         clock: harness.lab.world().clock.clone(),
         received: received.clone(),
     };

@@ -231,7 +231,7 @@ fn scenarios() -> Vec<Scenario> {
                     Ability::Current,
                     "",
                     json!({"zone": ZONE, "wanted": [[format!("live.{ZONE}"), "A"], [format!("none.{ZONE}"), "A"]]}),
-                    Expect::Tells("/0/values", json!(old_values)),
+                    Expect::Returns("/0/values", json!(old_values)),
                 ),
                 ScenarioStep::can(
                     "somebody moved it",
@@ -256,14 +256,14 @@ fn scenarios() -> Vec<Scenario> {
                     Ability::Swap,
                     "",
                     swap(&old_values, &new_values),
-                    Expect::Tells("/0/values", json!(new_values)),
+                    Expect::Returns("/0/values", json!(new_values)),
                 ),
                 ScenarioStep::can(
                     "swapped already",
                     Ability::Swap,
                     "",
                     swap(&old_values, &new_values),
-                    Expect::Tells("/0/values", json!(new_values)),
+                    Expect::Returns("/0/values", json!(new_values)),
                 ),
             ],
             fewest: vec![

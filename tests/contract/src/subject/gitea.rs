@@ -71,7 +71,7 @@ fn scenarios() -> Vec<Scenario> {
     };
     let keep = |name, digests: Value| {
         let given = json!({"repository": "gitea.treytartt.com/admin/honeydue-api", "digests": digests});
-        ScenarioStep::can(name, Ability::Keep, "", given, Expect::Tells("", json!([])))
+        ScenarioStep::can(name, Ability::Keep, "", given, Expect::Returns("", json!([])))
     };
     vec![
         Scenario {
@@ -106,13 +106,17 @@ fn scenarios() -> Vec<Scenario> {
             secrets: Secrets::All,
             name: "image",
             steps: vec![
-                resolve("tag", ":latest", Expect::Tells("/platforms", json!(["linux/amd64", "linux/arm64"]))),
+                resolve(
+                    "tag",
+                    ":latest",
+                    Expect::Returns("/platforms", json!(["linux/amd64", "linux/arm64"])),
+                ),
                 ScenarioStep::can(
                     "digest",
                     Ability::Resolve,
                     "",
                     json!("gitea.treytartt.com/admin/honeydue-api@@tag#digest"),
-                    Expect::Tells("/warnings", json!([])),
+                    Expect::Returns("/warnings", json!([])),
                 ),
                 resolve("no such tag", ":nope", Expect::Refused("gitea::no-such-image")),
             ],
@@ -131,7 +135,11 @@ fn scenarios() -> Vec<Scenario> {
             name: "image of one platform",
             steps: pushed()
                 .into_iter()
-                .chain([resolve("platform", ":laptop", Expect::Tells("/platforms", json!(["linux/arm64"])))])
+                .chain([resolve(
+                    "platform",
+                    ":laptop",
+                    Expect::Returns("/platforms", json!(["linux/arm64"])),
+                )])
                 .collect(),
             fewest: vec![few("platform", 2, "the manifest, the configuration that it names")],
         },

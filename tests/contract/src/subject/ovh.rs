@@ -65,8 +65,8 @@ fn task(body: &mut Value, state: Task) -> bool {
         return true;
     }
     // The status of an order is a bare word.
-    let word = body.as_str().unwrap_or_default();
-    if ["notPaid", "checking", "delivering", "delivered"].contains(&word) {
+    let status = body.as_str().unwrap_or_default();
+    if ["notPaid", "checking", "delivering", "delivered"].contains(&status) {
         *body = json!(if state == Task::Running { "delivering" } else { "cancelled" });
         return true;
     }
@@ -187,7 +187,7 @@ fn scenarios() -> Vec<Scenario> {
                 Ability::Sizes,
                 "",
                 Value::Null,
-                Expect::Tells("/0/places/0/price/amount_micros", json!(4_490_000)),
+                Expect::Returns("/0/places/0/price/amount_micros", json!(4_490_000)),
             )],
             fewest: vec![few(
                 "sizes",
@@ -262,7 +262,7 @@ fn scenarios() -> Vec<Scenario> {
                     Ability::LoginFinished,
                     "",
                     Value::Null,
-                    Expect::Tells("", json!(false)),
+                    Expect::Returns("", json!(false)),
                 ),
             ],
             fewest: vec![
@@ -287,14 +287,20 @@ fn of_service_account() -> Vec<ScenarioStep> {
         ScenarioStep::new("a key", Act::Create, key, stored, Expect::Settled),
         ScenarioStep::new("look for", Act::Find, at, first.clone(), Expect::Found),
         ScenarioStep::new("adopt", Act::Adopt, at, first.clone(), Expect::Settled),
-        ScenarioStep::can("power state", Ability::Power, "node", Value::Null, Expect::Tells("", json!("on"))),
+        ScenarioStep::can(
+            "power state",
+            Ability::Power,
+            "node",
+            Value::Null,
+            Expect::Returns("", json!("on")),
+        ),
         ScenarioStep::can("reboot", Ability::Reboot, "node", Value::Null, Expect::Done),
         ScenarioStep::can(
             "price",
             Ability::Price,
             "",
             json!({"kind": "machine", "desired": order()}),
-            Expect::Tells("/currency", json!("EUR")),
+            Expect::Returns("/currency", json!("EUR")),
         ),
         ScenarioStep::new("delete", Act::Delete, at, Value::Null, Expect::Nothing),
         ScenarioStep::new("the key goes", Act::Delete, key, Value::Null, Expect::Nothing),
@@ -315,15 +321,27 @@ fn adopted() -> Vec<ScenarioStep> {
         step("update", Act::Update, &wanted("honeydue-ovh-renamed"), Expect::Same),
         step("drift found", Act::Read, &first, Expect::Drifted("name")),
         step("drift repaired", Act::Update, &first, Expect::Same),
-        ScenarioStep::can("power state", Ability::Power, "node", Value::Null, Expect::Tells("", json!("on"))),
+        ScenarioStep::can(
+            "power state",
+            Ability::Power,
+            "node",
+            Value::Null,
+            Expect::Returns("", json!("on")),
+        ),
         ScenarioStep::can(
             "off",
             Ability::SetPower(false),
             "node",
             Value::Null,
-            Expect::Tells("", json!("off")),
+            Expect::Returns("", json!("off")),
         ),
-        ScenarioStep::can("on", Ability::SetPower(true), "node", Value::Null, Expect::Tells("", json!("on"))),
+        ScenarioStep::can(
+            "on",
+            Ability::SetPower(true),
+            "node",
+            Value::Null,
+            Expect::Returns("", json!("on")),
+        ),
         ScenarioStep::can("reboot", Ability::Reboot, "node", Value::Null, Expect::Done),
         ScenarioStep::can(
             "reinstall",
@@ -390,7 +408,7 @@ fn ordered() -> Vec<ScenarioStep> {
             Ability::Price,
             "",
             json!({"kind": "machine", "desired": wanted}),
-            Expect::Tells("/currency", json!("EUR")),
+            Expect::Returns("/currency", json!("EUR")),
         ),
         step("look for", Act::Find, &wanted, Expect::Nothing),
         step("no consent", Act::Create, &dear, Expect::Refused("ovh::price-not-accepted")),

@@ -186,7 +186,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
     };
     for container in pod["spec"]["containers"].as_array().into_iter().flatten() {
         for source in container["envFrom"].as_array().into_iter().flatten() {
-            for (field, plural, word) in
+            for (field, plural, kind_name) in
                 [("secretRef", "secrets", "secret"), ("configMapRef", "configmaps", "configmap")]
             {
                 if let Some(wanted) = source[field]["name"].as_str()
@@ -195,13 +195,13 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
                 {
                     return Some((
                         "CreateContainerConfigError".into(),
-                        format!("{word} \"{wanted}\" not found"),
+                        format!("{kind_name} \"{wanted}\" not found"),
                     ));
                 }
             }
         }
         for variable in container["env"].as_array().into_iter().flatten() {
-            for (field, plural, word) in
+            for (field, plural, kind_name) in
                 [("secretKeyRef", "secrets", "secret"), ("configMapKeyRef", "configmaps", "configmap")]
             {
                 let reference = &variable["valueFrom"][field];
@@ -214,11 +214,12 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
                     None => {
                         return Some((
                             "CreateContainerConfigError".into(),
-                            format!("{word} \"{wanted}\" not found"),
+                            format!("{kind_name} \"{wanted}\" not found"),
                         ));
                     }
                     Some(found) if found.get(entry).is_none() => {
-                        let why = format!("couldn't find key {entry} in {word} {}/{wanted}", key.namespace);
+                        let why =
+                            format!("couldn't find key {entry} in {kind_name} {}/{wanted}", key.namespace);
                         return Some(("CreateContainerConfigError".into(), why));
                     }
                     Some(_) => {}
@@ -227,7 +228,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
         }
     }
     for volume in pod["spec"]["volumes"].as_array().into_iter().flatten() {
-        for (field, plural, named, word) in
+        for (field, plural, named, kind_name) in
             [("secret", "secrets", "secretName", "secret"), ("configMap", "configmaps", "name", "configmap")]
         {
             if let Some(wanted) = volume[field][named].as_str()
@@ -236,7 +237,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
             {
                 let volume = volume["name"].as_str().unwrap_or_default();
                 let why = format!(
-                    "MountVolume.SetUp failed for volume \"{volume}\" : {word} \"{wanted}\" not found"
+                    "MountVolume.SetUp failed for volume \"{volume}\" : {kind_name} \"{wanted}\" not found"
                 );
                 return Some(("ContainerCreating".into(), why));
             }
@@ -248,7 +249,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
 /// The workload of a pod, where one of it may run at a time: it or a part of it is marked as a singleton, or it is a Job
 /// that changes what all clusters share.
 fn singleton_of(state: &State, key: &Key, pod: &Value) -> Option<Workload> {
-    let has = |object: &Value, mark: &str| object["metadata"]["annotations"][mark] == "true";
+    let has = |object: &Value, annotation: &str| object["metadata"]["annotations"][annotation] == "true";
     let is_marked = |object: &Value| {
         has(object, "honey.dev/singleton") || object["kind"] == "Job" && has(object, "honey.dev/active-only")
     };

@@ -38,15 +38,15 @@ pub(super) enum Type {
 }
 
 impl Type {
-    /// By its word in the table, in a message of `package`.
-    fn read(word: &str, package: &str) -> Self {
-        if let Some(items) = word.strip_prefix("[]") {
+    /// By its name in the table, in a message of `package`.
+    fn read(type_name: &str, package: &str) -> Self {
+        if let Some(items) = type_name.strip_prefix("[]") {
             return Self::List(Box::new(Self::read(items, package)));
         }
-        if let Some(values) = word.strip_prefix("{}") {
+        if let Some(values) = type_name.strip_prefix("{}") {
             return Self::Map(Box::new(Self::read(values, package)));
         }
-        match word {
+        match type_name {
             "text" => Self::Text,
             "bytes" => Self::Bytes,
             "int" => Self::Integer,
@@ -69,14 +69,14 @@ static MESSAGES: LazyLock<BTreeMap<&'static str, Vec<Field>>> = LazyLock::new(||
 });
 
 fn message(line: &'static str) -> Option<(&'static str, Vec<Field>)> {
-    let mut words = line.split(' ');
-    let name = words.next()?;
+    let mut tokens = line.split(' ');
+    let name = tokens.next()?;
     let (package, _) = name.rsplit_once('.')?;
     let mut number = 0;
-    let fields = words.map(|word| {
-        let (given, word) = word.split_once('=').unwrap_or(("", word));
+    let fields = tokens.map(|token| {
+        let (given, token) = token.split_once('=').unwrap_or(("", token));
         number = given.parse().unwrap_or(number + 1);
-        let (name, of) = word.split_once(':').unwrap_or((word, "text"));
+        let (name, of) = token.split_once(':').unwrap_or((token, "text"));
         let left_out = name.ends_with('?');
         Field { number, name: name.trim_end_matches('?'), left_out, of: Type::read(of, package) }
     });

@@ -26,7 +26,7 @@ struct Cursor {
 
 impl Cursor {
     /// `spec.template.spec.containers[0].foo`.
-    fn show(&self) -> String {
+    fn render(&self) -> String {
         self.path.concat().trim_start_matches('.').to_owned()
     }
 
@@ -61,7 +61,7 @@ fn drop_unknown(value: &mut Value, node: &Node, place: &mut Cursor, decoded: &mu
                     Some(node) => drop_unknown(value, node, place, decoded),
                     // A value of another type than the schema's is named as that.
                     None if matches!(node.resolve(), Node::Scalar(_) | Node::List { .. }) => {}
-                    None => decoded.unknown.push(place.show()),
+                    None => decoded.unknown.push(place.render()),
                 }
                 place.path.pop();
                 known.is_some() || matches!(node.resolve(), Node::Scalar(_) | Node::List { .. })
@@ -91,7 +91,7 @@ fn read(value: &mut Value, node: &Node, place: &mut Cursor, decoded: &mut Decode
                 place.path.push(format!(".{field}"));
                 let keep = match node.declared(field) {
                     None => {
-                        decoded.unknown.push(place.show());
+                        decoded.unknown.push(place.render());
                         false
                     }
                     Some(_) if value.is_null() => false,

@@ -106,9 +106,9 @@ fn fields_types_and_merging_are_those_of_the_published_specification() {
 }
 
 /// Compares the fields of every definition below a node with those of its message.
-fn compare_messages(node: &Node, seen: &mut BTreeSet<String>) {
+fn compare_messages(node: &Node, visited: &mut BTreeSet<String>) {
     match node {
-        Node::Named(name) if seen.insert(name.clone()) => {
+        Node::Named(name) if visited.insert(name.clone()) => {
             let node = node.resolve();
             if let Node::Struct(found) = node {
                 let message = messages::in_json(built_in::short_path(name));
@@ -122,25 +122,25 @@ fn compare_messages(node: &Node, seen: &mut BTreeSet<String>) {
                 }
                 assert_eq!(ours, declared, "{name}: protobuf/messages.go writes the table anew");
             }
-            compare_messages(node, seen);
+            compare_messages(node, visited);
         }
         Node::Struct(found) => {
             for node in found.fields.values() {
-                compare_messages(node, seen);
+                compare_messages(node, visited);
             }
         }
-        Node::Map { values: inner, .. } | Node::List { items: inner, .. } => compare_messages(inner, seen),
+        Node::Map { values: inner, .. } | Node::List { items: inner, .. } => compare_messages(inner, visited),
         Node::Named(_) | Node::Scalar(_) | Node::Any(_) => {}
     }
 }
 
 #[test]
 fn every_served_kind_has_the_same_fields_in_protobuf() {
-    let mut seen = BTreeSet::new();
+    let mut visited = BTreeSet::new();
     for kind in resource::built_in() {
-        compare_messages(kind.schema.root(), &mut seen);
+        compare_messages(kind.schema.root(), &mut visited);
     }
-    assert!(seen.len() > 200, "{} definitions", seen.len());
+    assert!(visited.len() > 200, "{} definitions", visited.len());
 }
 
 #[test]

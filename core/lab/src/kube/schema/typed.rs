@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::{ListType, Node, Scalar};
-use crate::kube::fields::{PathSegment, item_segment, show};
+use crate::kube::fields::{PathSegment, item_segment, render};
 
 /// Everything that does not fit. Empty for an object that fits.
 pub(in crate::kube) fn faults(object: &Value, node: &Node) -> Vec<String> {
@@ -25,7 +25,7 @@ pub(in crate::kube) fn message(faults: &[String]) -> String {
 }
 
 fn fault(path: &[PathSegment], what: &str, found: &mut Vec<String>) {
-    let place = show(path);
+    let place = render(path);
     found.push(if place.is_empty() { what.to_owned() } else { format!("{place}: {what}") });
 }
 
@@ -71,17 +71,17 @@ fn list(value: &Value, items: &Node, merge: &ListType, path: &mut Vec<PathSegmen
         fault(path, &format!("expected list, got &{{{}}}", plain(value)), found);
         return;
     };
-    let mut seen: Vec<PathSegment> = Vec::new();
+    let mut visited: Vec<PathSegment> = Vec::new();
     for (index, item) in list.iter().enumerate() {
         if let Some(why) = no_key(item, merge) {
             fault(path, &format!("element {index}: {why}"), found);
             return;
         }
         let step = item_segment(item, merge).unwrap_or(PathSegment::Index(index));
-        if seen.contains(&step) {
-            fault(path, &format!("duplicate entries for key {}", show(std::slice::from_ref(&step))), found);
+        if visited.contains(&step) {
+            fault(path, &format!("duplicate entries for key {}", render(std::slice::from_ref(&step))), found);
         }
-        seen.push(step.clone());
+        visited.push(step.clone());
         path.push(step);
         check(item, items, path, found);
         path.pop();

@@ -11,8 +11,8 @@ pub(super) const NODES: &[Column] = &[
     NAME,
     Column::text("Status", |node| {
         let ready = if holds(node, "Ready") { "Ready" } else { "NotReady" };
-        let closed = if node["spec"]["unschedulable"] == true { ",SchedulingDisabled" } else { "" };
-        format!("{ready}{closed}")
+        let cordoned = if node["spec"]["unschedulable"] == true { ",SchedulingDisabled" } else { "" };
+        format!("{ready}{cordoned}")
     }),
     Column::text("Roles", roles),
     AGE,

@@ -45,9 +45,9 @@ fn a_pod_shows_what_keeps_it_from_running() {
             "spec": {"containers": [{"name": "a"}, {"name": "b"}], "nodeName": "node-1"},
             "status": {"phase": phase, "containerStatuses": statuses},
         });
-        let shown = row("", "Pod", &pod);
-        assert_eq!([&shown["Ready"], &shown["Status"], &shown["Restarts"]], expected);
-        assert_eq!((&shown["(Node)"], &shown["(IP)"]), (&json!("node-1"), &json!("<none>")));
+        let printed = row("", "Pod", &pod);
+        assert_eq!([&printed["Ready"], &printed["Status"], &printed["Restarts"]], expected);
+        assert_eq!((&printed["(Node)"], &printed["(IP)"]), (&json!("node-1"), &json!("<none>")));
         pod["metadata"]["deletionTimestamp"] = json!(now_text());
         let ending = if phase == "Succeeded" { "Completed" } else { "Terminating" };
         assert_eq!(row("", "Pod", &pod)["Status"], ending);
@@ -65,11 +65,11 @@ fn workloads_show_how_many_pods_they_have() {
         },
         "status": {"readyReplicas": 1, "updatedReplicas": 2},
     });
-    let mut shown = row("apps", "Deployment", &deployment);
-    assert!(shown["Age"].as_str().unwrap().contains('y'));
-    shown["Age"] = Value::Null;
+    let mut printed = row("apps", "Deployment", &deployment);
+    assert!(printed["Age"].as_str().unwrap().contains('y'));
+    printed["Age"] = Value::Null;
     assert_eq!(
-        shown,
+        printed,
         json!({
             "Name": "web", "Ready": "1/2", "Up-to-date": 2, "Available": 0, "Age": null,
             "(Containers)": "web,log", "(Images)": "web:1,log:2", "(Selector)": "a in (b,c),app=web",
@@ -80,8 +80,11 @@ fn workloads_show_how_many_pods_they_have() {
     let job = json!({"status": {
         "succeeded": 1, "conditions": complete, "startTime": "2026-01-01T00:00:00Z", "completionTime": "2026-01-01T00:03:05Z",
     }});
-    let shown = row("batch", "Job", &job);
-    assert_eq!([&shown["Status"], &shown["Completions"], &shown["Duration"]], ["Complete", "1/1", "3m5s"]);
+    let printed = row("batch", "Job", &job);
+    assert_eq!(
+        [&printed["Status"], &printed["Completions"], &printed["Duration"]],
+        ["Complete", "1/1", "3m5s"]
+    );
 }
 
 #[test]
@@ -103,8 +106,8 @@ fn services_show_where_they_are_reached() {
         ),
         (json!({"type": "ExternalName", "externalName": "example.org"}), json!({}), "example.org", "<none>"),
     ] {
-        let shown = row("", "Service", &json!({"spec": spec, "status": status}));
-        assert_eq!([&shown["External-IP"], &shown["Port(s)"]], [external, ports]);
+        let printed = row("", "Service", &json!({"spec": spec, "status": status}));
+        assert_eq!([&printed["External-IP"], &printed["Port(s)"]], [external, ports]);
     }
 }
 
@@ -116,7 +119,7 @@ fn a_definition_says_what_its_kind_shows() {
         json!({"spec": {"group": "example.org", "names": names, "scope": "Namespaced", "versions": [version]}})
     };
     let site = json!({"metadata": {"name": "a"}, "spec": {"hosts": ["b"], "pages": 3}});
-    let shown = |columns: Value| {
+    let cells_of = |columns: Value| {
         let kind = resource::defined(&definition(columns)).remove(0);
         named(&of(&kind, [&site], json!({}), Beside::Nothing))
     };
@@ -125,6 +128,6 @@ fn a_definition_says_what_its_kind_shows() {
         {"name": "Hosts", "type": "string", "jsonPath": ".spec.hosts", "priority": 1},
         {"name": "Ready", "type": "string", "jsonPath": ".status.ready"},
     ]);
-    assert_eq!(shown(columns), json!({"Name": "a", "Pages": 3, "(Hosts)": "[\"b\"]", "Ready": null}));
-    assert_eq!(shown(Value::Null), json!({"Name": "a", "Age": "<unknown>"}));
+    assert_eq!(cells_of(columns), json!({"Name": "a", "Pages": 3, "(Hosts)": "[\"b\"]", "Ready": null}));
+    assert_eq!(cells_of(Value::Null), json!({"Name": "a", "Age": "<unknown>"}));
 }

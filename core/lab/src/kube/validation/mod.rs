@@ -34,8 +34,8 @@ pub(super) fn check(kind: &ResourceType, object: &Value) -> Result<(), Refusal> 
         Schema::Custom(custom) => causes.extend(custom.check(object)),
     }
     // What misses at a place is said once.
-    let mut seen = std::collections::BTreeSet::new();
-    causes.retain(|cause| seen.insert(cause.clone()));
+    let mut distinct = std::collections::BTreeSet::new();
+    causes.retain(|cause| distinct.insert(cause.clone()));
     if causes.is_empty() { Ok(()) } else { Err(Refusal::invalid(kind, name, &causes)) }
 }
 

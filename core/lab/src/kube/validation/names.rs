@@ -35,7 +35,7 @@ fn subdomain(name: &str) -> bool {
     name.len() <= 253 && name.split('.').all(part)
 }
 
-fn word(text: &str) -> bool {
+fn name_part(text: &str) -> bool {
     let edge = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
     let bytes = text.as_bytes();
     bytes.len() <= 63
@@ -46,8 +46,8 @@ fn word(text: &str) -> bool {
 
 fn qualified(key: &str) -> bool {
     match key.split_once('/') {
-        Some((prefix, name)) => subdomain(prefix) && word(name),
-        None => word(key),
+        Some((prefix, name)) => subdomain(prefix) && name_part(name),
+        None => name_part(key),
     }
 }
 
@@ -94,7 +94,7 @@ pub(super) fn labels(labels: &Value, path: &str, causes: &mut Causes) {
             causes.push((path.into(), format!("Invalid value: {key:?}: {QUALIFIED}")));
         }
         let text = value.as_str().unwrap_or_default();
-        if !text.is_empty() && !word(text) {
+        if !text.is_empty() && !name_part(text) {
             let why = if text.len() > 63 { "must be no more than 63 bytes" } else { VALUE };
             causes.push((path.into(), format!("Invalid value: {text:?}: {why}")));
         }

@@ -250,13 +250,13 @@ fn port_number(port: &Value, place: &str, causes: &mut Causes) {
 
 /// Names of containers and volumes: labels, and no two the same.
 fn unique(items: &[Value], path: &str, causes: &mut Causes) {
-    let mut seen = BTreeSet::new();
+    let mut distinct = BTreeSet::new();
     for (index, item) in items.iter().enumerate() {
         let name = item["name"].as_str().unwrap_or_default();
         let place = format!("{path}[{index}].name");
         if let Some(why) = names::label_fault(name) {
             causes.push((place, why));
-        } else if !name.is_empty() && !seen.insert(name) {
+        } else if !name.is_empty() && !distinct.insert(name) {
             causes.push((place, format!("Duplicate value: {name:?}")));
         }
     }
