@@ -50,7 +50,8 @@ impl Exchange {
     }
 }
 
-/// Exchanges in the order in which their requests arrived. Their bodies are empty, unless [`CallLog::keep_bodies`] was called.
+/// Exchanges in the order in which their requests arrived. Their bodies are empty, unless
+/// [`CallLog::keep_bodies`] was called.
 #[derive(Debug, Default)]
 pub struct CallLog {
     kept: Mutex<Vec<(usize, Exchange)>>,

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use async_trait::async_trait;
 use honey_conformance::{SimulatedVendor, Simulator};
 use honey_fault_proxy::FaultInjector;
-use honey_lab::{Lab, LabOptions, Reply, Request, VendorSetup, call_log::Event};
+use honey_lab::{Lab, LabOptions, Reply, Request, VendorSetup};
 
 /// Starts these vendors for the conformance kit, each in a lab of its own where nothing takes time. Usually they
 /// are [`crate::all`]; a plugin's author may give one more.
@@ -51,18 +51,8 @@ impl SimulatedVendor for OfLab {
     }
 
     fn census(&self) -> BTreeMap<String, usize> {
-        let mut counts: BTreeMap<String, i64> = BTreeMap::new();
-        for event in self.lab.event_log().objects() {
-            let count = counts.entry(event.kind).or_default();
-            match event.event {
-                Event::Created => *count += 1,
-                Event::Deleted => *count -= 1,
-                Event::Changed => {}
-            }
-        }
-        let positive =
-            counts.into_iter().filter_map(|(kind, count)| Some((kind, usize::try_from(count).ok()?)));
-        positive.filter(|(_, count)| *count > 0).collect()
+        let living = self.lab.event_log().living(|_| true).into_iter();
+        living.filter_map(|(kind, count)| Some((kind, usize::try_from(count).ok()?))).collect()
     }
 
     async fn ask(&self, request: Request) -> Reply {

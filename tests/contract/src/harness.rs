@@ -279,20 +279,8 @@ impl Harness {
 
     /// How many objects of each kind exist at the vendor by the lab's event log.
     pub fn living(&self) -> BTreeMap<String, i64> {
-        let mut living: BTreeMap<String, i64> = BTreeMap::new();
-        for line in self.lab.event_log().objects() {
-            let change = match line.event {
-                honey_lab::call_log::Event::Created => 1,
-                honey_lab::call_log::Event::Deleted => -1,
-                honey_lab::call_log::Event::Changed => continue,
-            };
-            // A cart that nobody buys costs nothing and expires.
-            if line.vendor == self.subject.vendor && line.kind != "cart" {
-                *living.entry(line.kind).or_default() += change;
-            }
-        }
-        living.retain(|_, count| *count != 0);
-        living
+        // A cart that nobody buys costs nothing and expires.
+        self.lab.event_log().living(|line| line.vendor == self.subject.vendor && line.kind != "cart")
     }
 
     /// The same with one call only.

@@ -1,6 +1,7 @@
 //! The lab's event log: every object made or removed, every instant with a running worker, every contract
 //! violation. Append only; tests read it. Calls are not in it: the fault proxy logs those.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -135,6 +136,17 @@ impl EventLog {
             .iter()
             .filter(|line| line.vendor == vendor && line.kind == kind && line.event == event)
             .count()
+    }
+
+    /// Objects created less those deleted, by kind, of the events that `counts` takes. A kind with 0 is left out.
+    pub fn living(&self, counts: impl Fn(&ObjectEvent) -> bool) -> BTreeMap<String, i64> {
+        let mut living: BTreeMap<String, i64> = BTreeMap::new();
+        for line in self.objects().into_iter().filter(counts) {
+            let change = i64::from(line.event == Event::Created) - i64::from(line.event == Event::Deleted);
+            *living.entry(line.kind).or_default() += change;
+        }
+        living.retain(|_, count| *count != 0);
+        living
     }
 
     /// Names that two living objects of one vendor and kind carried at once.
