@@ -18,7 +18,7 @@ const START: f64 = 1.0;
 /// From running to ready, without a probe's own delay.
 const READY: f64 = 1.0;
 /// How long a Job's pod works.
-const WORK: f64 = 1.5;
+const JOB_RUNS: f64 = 1.5;
 /// From the signal to the end of a container that obeys.
 const STOP: f64 = 0.8;
 /// How long a node needs to notice that a pod was removed by force.
@@ -454,7 +454,7 @@ fn running(state: &mut State, key: &Key, pod: &Value, pod_uid: &str, now: f64, s
         let image = image_of(pod);
         match state.faults.job(job, &image).cloned() {
             Some(JobFault::Hang) => return ready_now(state, key, pod, lived, 0.5),
-            _ if lived < WORK => return true,
+            _ if lived < JOB_RUNS => return true,
             Some(JobFault::Fail { log } | JobFault::FailTimes { log, .. }) => {
                 state.faults.job_failed(job, &image);
                 return finish(state, key, pod, pod_uid, 1, &log);
