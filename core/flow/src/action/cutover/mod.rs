@@ -5,6 +5,18 @@
 //! cutover stands, so whoever has it can go on or go back. The journal is that of a [procedure](honey_engine::procedure):
 //! it holds the plan, and tells what happened.
 //!
+//! Once `preflight` has planned and the operator has approved, `walk` performs [`honey_handoff::Route::PLANNED`]:
+//!
+//! 1. [`Claim`](HandoffStep::Claim): the state says that the role is moving; nobody may start a singleton.
+//! 2. [`Freeze`](HandoffStep::Freeze): the source's singletons end, or its machines are switched off.
+//! 3. [`Swap`](HandoffStep::Swap): the public names lead to the target.
+//! 4. [`Verify`](HandoffStep::Verify): the names are read again.
+//! 5. [`Activate`](HandoffStep::Activate): the state names the target. This is the point of no return.
+//! 6. [`Thaw`](HandoffStep::Thaw): the singletons start on the target.
+//!
+//! The way back from before that point is [`TurnBack`](HandoffStep::TurnBack), [`Reactivate`](HandoffStep::Reactivate),
+//! [`Restart`](HandoffStep::Restart), [`SwapBack`](HandoffStep::SwapBack).
+//!
 //! | File | What it does |
 //! |---|---|
 //! | `plan` | what a cutover will do, as data |
