@@ -196,10 +196,7 @@ fn pack(guest: &Guest) -> Result<Built, Failure> {
     // Written anew, it would have the binary built anew.
     if !std::fs::read(&path).is_ok_and(|there| there == component) {
         std::fs::create_dir_all(&folder).map_err(|error| Failure::File { path: folder.clone(), error })?;
-        let unfinished = path.with_extension("unfinished");
-        std::fs::write(&unfinished, &component)
-            .and_then(|()| std::fs::rename(&unfinished, &path))
-            .map_err(|error| Failure::File { path, error })?;
+        honey_files::replace(&path, 0o644, &component).map_err(|error| Failure::File { path, error })?;
     }
     Ok(Built {
         id: artifact.manifest.id,
