@@ -69,14 +69,27 @@ pub(crate) fn check() -> Result<(), Failure> {
     dependencies()
 }
 
-/// Licences, banned crates and sources by `deny.toml`. Known faults of dependencies need a list from the internet:
-/// `cargo deny check` fetches it.
+/// Licences, banned crates and sources by `deny.toml`, and advisories where this machine has their database. Tests reach no
+/// network, so it is not fetched here: `cargo deny fetch` does that.
 fn dependencies() -> Result<(), Failure> {
     let program = honey_parts::deny().map_err(|failure| Failure::Holds(failure.to_string()))?;
     let mut command = Command::new(program);
-    command.args(["--log-level", "error", "check", "--hide-inclusion-graph", "bans", "licenses", "sources"]);
-    command.current_dir(root());
+    command.args(["--log-level", "error", "check", "--hide-inclusion-graph", "--disable-fetch"]);
+    command.args(["bans", "licenses", "sources"]).current_dir(root());
+    if has_advisories() {
+        command.arg("advisories");
+    } else {
+        eprintln!("tidy: advisories were not checked: their database is missing; `cargo deny fetch` gets it");
+    }
     run(command)
+}
+
+/// Whether cargo-deny has a clone of an advisory database where it keeps them.
+fn has_advisories() -> bool {
+    // Cargo sets it for the programs that it runs.
+    let Some(home) = std::env::var_os("CARGO_HOME") else { return false };
+    let databases = entries(&std::path::Path::new(&home).join("advisory-dbs"));
+    databases.is_ok_and(|all| all.iter().any(|one| one.join(".git").is_dir()))
 }
 
 fn check_what_can_be() -> Result<(), Failure> {
