@@ -4,6 +4,8 @@
 //! serde stops at the first problem; this does not. It runs only when serde
 //! found one, and on parts that serde does not see (other profiles). What the
 //! rules are then applied to is `readable`'s.
+//!
+//! A validator of JSON Schema would take JSON, where a value no longer says which layer it came from.
 
 use std::sync::OnceLock;
 

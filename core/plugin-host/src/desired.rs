@@ -1,5 +1,7 @@
 //! A first look at a desired value, by the kind's static schema: fields that
 //! are not there or not known. What values mean is the guest's to say.
+//!
+//! No validator of JSON Schema does this: a value that is not known before apply is `null`, which the schema would refuse.
 
 use honey_model::{Code, Diagnostic, KindSchema, schema::any_of};
 use serde_json::Value;
