@@ -55,6 +55,18 @@ fn another_release_comes_to_one_server_after_another() {
     scene.is_settled();
 }
 
+#[test]
+fn a_plan_says_that_the_api_pauses_where_a_restart_leaves_no_majority() {
+    let alone = Scene::start();
+    alone.edit("servers = 3", "servers = 1");
+    alone.honey(&["apply", "--yes"]).done();
+    for (scene, pauses) in [(&alone, true), (&*applied(), false)] {
+        scene.edit("v1.34.6+k3s1", "v1.34.7+k3s1");
+        let plan = scene.honey(&["plan"]).done().stdout;
+        assert_eq!(plan.contains("API pauses while k3s restarts"), pauses, "{plan}");
+    }
+}
+
 /// As of a database with one copy: a restart of k3s stops no container, so nobody has to wait for it.
 #[test]
 fn a_budget_that_never_lets_go_holds_up_no_other_release() {
