@@ -54,8 +54,8 @@ fn sdk() -> String {
     let mut list = String::from("/// Path and text.\nconst SDK: &[(&str, &str)] = &[\n");
     for path in files {
         println!("cargo:rerun-if-changed={}", path.display());
-        let shown = path.strip_prefix(&root).unwrap_or(&path).display().to_string();
-        let _ = writeln!(list, "    ({shown:?}, include_str!({:?})),", path.display().to_string());
+        let relative_path = path.strip_prefix(&root).unwrap_or(&path).display().to_string();
+        let _ = writeln!(list, "    ({relative_path:?}, include_str!({:?})),", path.display().to_string());
     }
     let manifest = root.join("plugins/sdk/Cargo.toml");
     println!("cargo:rerun-if-changed={}", manifest.display());

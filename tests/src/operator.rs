@@ -20,20 +20,20 @@ pub enum Choice {
 /// # Panics
 /// At a dead end: no command is named, one cannot be typed as it stands, or there is no end.
 pub fn follow(scene: &Scene, choice: Choice, ended: Ran) -> Vec<String> {
-    let mut seen = ended.seen();
+    let mut transcript = ended.transcript();
     let mut last = ended;
     let mut typed: Vec<String> = Vec::new();
     while typed.len() < PATIENCE {
         let line = match next(&last, choice) {
             Ok(Some(line)) => line,
             Ok(None) => return typed,
-            Err(why) => panic!("{why}:\n{seen}"),
+            Err(why) => panic!("{why}:\n{transcript}"),
         };
         last = run(scene, &line);
-        seen = format!("{seen}\n{}", last.seen());
+        transcript = format!("{transcript}\n{}", last.transcript());
         typed.push(line);
     }
-    panic!("there is no end to it:\n{seen}");
+    panic!("there is no end to it:\n{transcript}");
 }
 
 /// The command that an operator types next; none where nothing is left to do.

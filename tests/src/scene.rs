@@ -362,7 +362,7 @@ impl Ran {
     /// When it ended otherwise; says everything that was seen.
     #[allow(clippy::return_self_not_must_use, reason = "most only want to know that it ended so")]
     pub fn ends(self, code: i32) -> Self {
-        assert_eq!(self.code, code, "{}", self.seen());
+        assert_eq!(self.code, code, "{}", self.transcript());
         self
     }
 
@@ -375,8 +375,8 @@ impl Ran {
         self.ends(0)
     }
 
-    /// Everything that was seen, in one text.
-    pub fn seen(&self) -> String {
+    /// The command line, the exit code and both streams, in one text.
+    pub fn transcript(&self) -> String {
         format!("$ {}\nexit {}\n--- stdout\n{}--- stderr\n{}", self.line, self.code, self.stdout, self.stderr)
     }
 
@@ -412,7 +412,7 @@ impl Ran {
     /// # Panics
     /// When it is none.
     pub fn json(&self) -> serde_json::Value {
-        serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}: {}", self.seen()))
+        serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}: {}", self.transcript()))
     }
 }
 

@@ -92,9 +92,12 @@ fn no_secret_is_found_outside_its_use() {
         files += 1;
         found.extend(needles.find(bytes).into_iter().map(|what| format!("{what} in {}", path.display())));
     });
-    let seen = watch.stop();
-    assert!(seen.iter().any(|line| line.starts_with("ssh")), "no ssh was seen among {seen:?}");
-    for line in &seen {
+    let command_lines = watch.stop();
+    assert!(
+        command_lines.iter().any(|line| line.starts_with("ssh")),
+        "no ssh was seen among {command_lines:?}"
+    );
+    for line in &command_lines {
         found.extend(
             needles.find(line.as_bytes()).into_iter().map(|what| format!("{what} in the arguments {line}")),
         );

@@ -76,7 +76,7 @@ fn operators_share_a_state_as_their_guide_says() {
 async fn the_plugin_authors_guide_builds_a_provider_that_works() {
     let vendor = stand_in("PLUGIN-GUIDE.md").await;
     let address = vendor.origin().trim_start_matches("http://").to_owned();
-    let seen = tokio::task::spawn_blocking(move || {
+    let leaked = tokio::task::spawn_blocking(move || {
         let mut shell = Shell::new();
         shell.replace("127.0.0.1:8035", address);
         let folder = shell.folder().to_path_buf();
@@ -93,7 +93,11 @@ async fn the_plugin_authors_guide_builds_a_provider_that_works() {
         }
         leaks(&folder.join("shop"))
     });
-    assert_eq!(seen.await.expect("the guide is played"), Vec::<PathBuf>::new(), "a secret was written down");
+    assert_eq!(
+        leaked.await.expect("the guide is played"),
+        Vec::<PathBuf>::new(),
+        "a secret was written down"
+    );
     assert_eq!(vendor.census(), BTreeMap::from([("keys".to_owned(), 1)]), "one key, made once");
 }
 
@@ -263,10 +267,10 @@ fn every_key_that_honey_or_a_page_names_exists() {
     let examples: Vec<_> = PAGES.iter().flat_map(|page| blocks(page)).collect();
     let keys = Keys::load(&examples);
     let mut wrong = Vec::new();
-    let mut seen = 0;
+    let mut checked = 0;
     let mut check = |place: &str, line: &str| {
         let (missing, named) = keys.missing(line);
-        seen += named;
+        checked += named;
         wrong.extend(missing.into_iter().map(|key| format!("{place}: `{key}`")));
     };
     let mut paths = Vec::new();
@@ -299,7 +303,7 @@ fn every_key_that_honey_or_a_page_names_exists() {
             .map(|(place, path)| format!("{place}: path `{path}`")),
     );
     assert_eq!(wrong, Vec::<String>::new(), "keys that cannot be configured");
-    assert!(seen > 100 && paths.len() > 10, "{seen} keys and {} paths were found", paths.len());
+    assert!(checked > 100 && paths.len() > 10, "{checked} keys and {} paths were found", paths.len());
 }
 
 /// Options that stand between backquotes without a command: `--allow-destroy ADDRESS`.
@@ -322,7 +326,7 @@ fn is_option(known: &BTreeMap<String, String>, option: &str) -> bool {
 fn every_command_and_option_that_honey_itself_names_exists() {
     let mut known = BTreeMap::new();
     let texts = all_own_texts(&mut known);
-    let mut seen = 0;
+    let mut checked = 0;
     for (file, text) in &texts {
         for line in text.lines() {
             let quoted = line.split('`').skip(1).step_by(2).map(str::trim);
@@ -332,14 +336,14 @@ fn every_command_and_option_that_honey_itself_names_exists() {
                 // What is filled in stands in the place of an argument.
                 let call: Vec<&str> = call.split_whitespace().filter(|word| !word.contains('{')).collect();
                 exists(&mut known, file, &call.join(" "));
-                seen += 1;
+                checked += 1;
             }
             for option in options_alone(line) {
                 assert!(is_option(&known, option), "{file}: no command has `{option}`");
             }
         }
     }
-    assert!(seen > 100, "{seen} commands were found");
+    assert!(checked > 100, "{checked} commands were found");
     for page in PAGES.iter().chain(&["CHANGELOG.md", "CONFIGURATION.md"]) {
         for line in paragraphs(&read(page)) {
             for option in options_alone(&line) {

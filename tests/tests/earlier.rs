@@ -105,7 +105,7 @@ fn settled(time: &Path) {
     // A plan is of one version alone: that has to be said, and not that it was damaged.
     for command in [&["apply", "change.plan"][..], &["cutover", "move.plan", "--yes"]] {
         let refused = scene.honey(command).ends(1);
-        assert!(!refused.stderr.contains("HNY0210"), "{}", refused.seen());
+        assert!(!refused.stderr.contains("HNY0210"), "{}", refused.transcript());
     }
     scene.honey(&["rollback", "--yes"]).done();
     scene.honey(&["apply", "--yes"]).done();
@@ -137,7 +137,7 @@ fn unfinished(moment: &Path, active: &str) {
     let command = fs::read_to_string(moment.join("command")).unwrap();
     let ended = scene.honey(&command.lines().collect::<Vec<_>>());
     // Names of a new machine reach the certificates of the others with the next apply.
-    assert!(matches!(ended.code, 0 | 5), "{}", ended.seen());
+    assert!(matches!(ended.code, 0 | 5), "{}", ended.transcript());
     scene.until("the singletons run", || scene.workers() == [active; 2]);
     if active == "hetzner" {
         // The other one took over from a source that is off.

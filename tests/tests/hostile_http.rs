@@ -25,12 +25,15 @@ type Calls = Arc<Mutex<Vec<(String, HeaderMap, Bytes)>>>;
 
 /// A server that answers by path.
 async fn server() -> (String, Calls) {
-    let seen = Calls::default();
+    let received = Calls::default();
     let failures = Arc::new(AtomicUsize::new(0));
-    let answer = move |State(seen): State<Calls>, uri: axum::http::Uri, headers: HeaderMap, body: Bytes| {
+    let answer = move |State(received): State<Calls>,
+                       uri: axum::http::Uri,
+                       headers: HeaderMap,
+                       body: Bytes| {
         let failures = failures.clone();
         async move {
-            seen.lock().unwrap().push((uri.path().to_owned(), headers.clone(), body.clone()));
+            received.lock().unwrap().push((uri.path().to_owned(), headers.clone(), body.clone()));
             let header = |name: &str| {
                 headers.get(name).map(|value| value.to_str().unwrap().to_owned()).unwrap_or_default()
             };
@@ -47,11 +50,11 @@ async fn server() -> (String, Calls) {
             }
         }
     };
-    let router = Router::new().fallback(answer).with_state(seen.clone());
+    let router = Router::new().fallback(answer).with_state(received.clone());
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let origin = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-    (origin, seen)
+    (origin, received)
 }
 
 /// A plugin that sends one request, granted `origin` and the secret `token`.
@@ -80,11 +83,11 @@ async fn fetch(world: &World, origin: &str, settings: Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_server_gets_the_secret_and_the_guest_does_not() {
-    let (origin, seen) = server().await;
+    let (origin, received) = server().await;
     let world = World::new();
     let url = format!("{origin}/echo");
     let response = fetch(&world, &origin, json!({"url": url, "secret": "token"})).await;
-    let requests = seen.lock().unwrap().clone();
+    let requests = received.lock().unwrap().clone();
     assert_eq!(requests.len(), 1);
     assert_eq!(requests[0].1["authorization"], format!("Bearer {CANARY}"));
     assert_ne!(requests[0].1["host"], "forged");
@@ -99,7 +102,7 @@ async fn the_server_gets_the_secret_and_the_guest_does_not() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_not_granted_is_not_sent() {
-    let (origin, seen) = server().await;
+    let (origin, received) = server().await;
     let (other, others) = server().await;
     let world = World::new();
     for (settings, word) in [
@@ -115,17 +118,17 @@ async fn what_is_not_granted_is_not_sent() {
         let error = response["error"].as_str().unwrap_or_default();
         assert!(error.contains("Denied") && error.contains(word), "{settings}: {response}");
     }
-    assert!(seen.lock().unwrap().is_empty() && others.lock().unwrap().is_empty());
+    assert!(received.lock().unwrap().is_empty() && others.lock().unwrap().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn redirects_are_handed_over_and_never_followed() {
-    let (origin, seen) = server().await;
+    let (origin, received) = server().await;
     let world = World::new();
     let response =
         fetch(&world, &origin, json!({"url": format!("{origin}/redirect"), "secret": "token"})).await;
     assert_eq!(response["status"], 302);
-    assert_eq!(seen.lock().unwrap().len(), 1);
+    assert_eq!(received.lock().unwrap().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -143,13 +146,13 @@ async fn a_secret_of_a_reply_is_stored_and_the_guest_gets_null() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_idempotent_requests_are_sent_again() {
-    let (origin, seen) = server().await;
+    let (origin, received) = server().await;
     let world = World::new();
     let url = format!("{origin}/unavailable");
     assert_eq!(fetch(&world, &origin, json!({"url": url})).await["status"], 503);
-    assert_eq!(seen.lock().unwrap().len(), 1);
+    assert_eq!(received.lock().unwrap().len(), 1);
     assert_eq!(fetch(&world, &origin, json!({"url": url, "idempotent": true})).await["status"], 200);
-    assert_eq!(seen.lock().unwrap().len(), 3);
+    assert_eq!(received.lock().unwrap().len(), 3);
     let counted: u64 = world.host.calls().iter().map(|call| call.count).sum();
     assert_eq!(counted, 3, "retries are calls too");
 }

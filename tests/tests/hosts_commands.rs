@@ -136,11 +136,11 @@ async fn a_restart_is_answered_first_and_seen_afterwards() {
     // Gone, back, and another run; what is in between are failures to connect.
     let patience = std::time::Instant::now();
     loop {
-        let seen = match connected.hosts.connect(&context(), &connected.target(0)).await {
+        let observed = match connected.hosts.connect(&context(), &connected.target(0)).await {
             Ok(host) => host.facts(&context(), &[]).await,
             Err(fault) => Err(fault),
         };
-        if seen.is_ok_and(|facts| facts.boot != before) {
+        if observed.is_ok_and(|facts| facts.boot != before) {
             break;
         }
         assert!(patience.elapsed() < Duration::from_mins(4), "the box did not come back");

@@ -49,8 +49,8 @@ impl Names {
         names
     }
 
-    fn say(&self, said: DnsAnswer) {
-        self.0.lock().unwrap().0 = said;
+    fn say(&self, answer: DnsAnswer) {
+        self.0.lock().unwrap().0 = answer;
     }
 
     fn asked(&self) -> usize {
@@ -153,9 +153,9 @@ fn a_signal_reaches_the_command() {
 fn a_probe_tells_whether_the_command_has_started() {
     let mut alone = Command::new("unshare");
     alone.args(["--pid", "--fork", "--mount-proc"]).arg(lease()).arg(STARTED);
-    let said = alone.output().unwrap();
-    assert_eq!(said.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&said.stderr).contains("waits for its lease"), "{said:?}");
+    let output = alone.output().unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("waits for its lease"), "{output:?}");
 
     let ((folder, _), names) = (folder(), Names::serve("127.0.53.4"));
     names.say(MAY_START);

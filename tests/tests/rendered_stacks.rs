@@ -174,7 +174,7 @@ fn a_kustomization_is_what_kustomize_makes_of_it() {
     assert!(
         refused.stderr.contains("HNY0636") && refused.stderr.contains("kustomize build"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
 }
 
@@ -230,7 +230,7 @@ fn a_kustomization_may_name_charts_which_are_installed_as_by_themselves() {
     };
     set(&scene, &json!({"source": "k8s", "namespace": "shop"}));
     kustomization("colour: blue");
-    let refused = typed(&scene, &["plan"]).ends(2).seen();
+    let refused = typed(&scene, &["plan"]).ends(2).transcript();
     assert!(refused.contains("HNY0637") && refused.contains("`password`"), "{refused}");
     kustomization("password: fixed");
     let objects = planned(&scene);
@@ -254,7 +254,7 @@ fn a_chart_is_installed_with_its_values_and_hooks_and_draws_nothing_by_lot() {
     assert!(
         refused.stderr.contains("HNY0637") && refused.stderr.contains("`password`"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
     let mut fixed = stack;
     fixed["parameters"]["password"] = json!("fixed");
@@ -280,7 +280,7 @@ fn a_chart_is_installed_with_its_values_and_hooks_and_draws_nothing_by_lot() {
         assert!(objects.contains(&settings.to_owned()), "{objects:?}");
     }
     set(&scene, &fixed);
-    let applied = typed(&scene, &["apply", "--yes"]).done().seen();
+    let applied = typed(&scene, &["apply", "--yes"]).done().transcript();
     assert!(applied.contains("HNY0638") && applied.contains("Pod/test"), "{applied}");
     typed(&scene, &["plan", "--detailed-exitcode"]).done();
 }
@@ -300,10 +300,10 @@ fn a_chart_of_a_repository_is_fetched_once_and_by_its_digest() {
         json!({"source": source, "namespace": "shop", "parameters": {"password": "fixed"}})
     };
     set(&scene, &stack("9.9.9"));
-    let missing = typed(&scene, &["plan", "--json"]).ends(1).seen();
+    let missing = typed(&scene, &["plan", "--json"]).ends(1).transcript();
     assert!(missing.contains("HNY0665") && missing.contains("helm pull"), "{missing}");
     set(&scene, &stack("1.0.0"));
-    let warned = typed(&scene, &["plan", "--json"]).ends(1).seen();
+    let warned = typed(&scene, &["plan", "--json"]).ends(1).transcript();
     assert!(warned.contains("HNY0666") && warned.contains(&format!("shop:1.0.0@{digest}")), "{warned}");
     set(&scene, &stack(&format!("1.0.0@{digest}")));
     for _ in 0..2 {
@@ -325,7 +325,7 @@ fn a_chart_of_a_registry_is_fetched_by_its_digest_and_installed_with_its_values(
     let stack = |source: &str| json!({"source": source, "namespace": "shop", "parameters": {"colour": "blue", "password": "fixed"}});
     set(&scene, &stack(&format!("oci://{NAME}")));
     let pinned = format!("oci://{NAME}@{digest}");
-    let refused = typed(&scene, &["plan", "--json"]).ends(1).seen();
+    let refused = typed(&scene, &["plan", "--json"]).ends(1).transcript();
     assert!(refused.contains("HNY0666") && refused.contains(&pinned), "{refused}");
     set(&scene, &stack(&pinned));
     typed(&scene, &["apply", "--yes"]).done();

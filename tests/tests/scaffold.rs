@@ -45,9 +45,9 @@ fn a_new_integration_builds_and_passes_every_check_as_it_is() {
     run(&folder, &honey(), &["plugin", "build", "."]);
     let report = run(&folder, &honey(), &["plugin", "test", ".", "--json"]);
     let report: serde_json::Value = serde_json::from_str(&report).expect("one JSON document");
-    let laws = report["laws"].as_array().expect("laws");
-    let open: Vec<_> = laws.iter().filter(|row| row["verdict"] != "holds").collect();
-    assert!(laws.len() > 20 && open.is_empty(), "{open:#?}");
+    let checks = report["laws"].as_array().expect("laws");
+    let open: Vec<_> = checks.iter().filter(|row| row["verdict"] != "holds").collect();
+    assert!(checks.len() > 20 && open.is_empty(), "{open:#?}");
 
     let refused = Command::new(honey())
         .args(["plugin", "new", "post-box", "--role", "provider"])

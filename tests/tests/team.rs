@@ -33,17 +33,17 @@ fn what_one_operator_began_another_one_ends() {
     let (user, secret) = server.credentials();
     share(&scene, &home(&server), &[("state-user", user), ("state-secret", secret)], &keys);
     let refused = typed(&scene, ann, &["plan"]).ends(1);
-    assert!(refused.stderr.contains("HNY0717"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0717"), "{}", refused.transcript());
     let refused = typed(&scene, ann, &["state", "init"]).ends(1);
-    assert!(refused.stderr.contains("HNY0718"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0718"), "{}", refused.transcript());
     let moved = typed(&scene, ann, &["state", "move", "--yes"]).done();
-    assert!(moved.stdout.contains("the state is in s3://state/honeydue now"), "{}", moved.seen());
+    assert!(moved.stdout.contains("the state is in s3://state/honeydue now"), "{}", moved.transcript());
     assert_eq!(fs::read_dir(ann.join(".honey/secrets")).unwrap().count(), 0, "nothing is left in clear");
 
     // Another machine has the repository, and a key of its own.
     clone(ann, bob);
     let plan = typed(&scene, bob, &["plan", "--detailed-exitcode"]);
-    assert_eq!(plan.code, 0, "the same cluster, up to date: {}", plan.seen());
+    assert_eq!(plan.code, 0, "the same cluster, up to date: {}", plan.transcript());
 
     // Bob's computer dies while he builds a standby, and Ann finishes it.
     let slow = FaultRule::new("ovh", Effect::Slow { ms: 600_000 }).method("POST").path("/me/sshKey");
@@ -105,7 +105,7 @@ fn what_one_operator_began_another_one_ends() {
     let new = format!("[{}]", made["public"]);
     scene.write("honey.toml", scene.read("honey.toml").replacen(&format!("{keys:?}"), &new, 1));
     let refused = typed(&scene, ann, &["state", "rekey"]).ends(1);
-    assert!(refused.stderr.contains("HNY0716"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0716"), "{}", refused.transcript());
     typed(&scene, ann, &["state", "rekey", "--forget-lost", "--confirm", "honeydue"]).done();
     for instance in ["hetzner", "ovh"] {
         typed(&scene, ann, &["kubeconfig", "--provider", instance]).done();
@@ -132,9 +132,9 @@ fn maintain(scene: &Scene, vendor: &str) -> Ran {
     let pod = tempfile::tempdir().unwrap();
     fs::write(pod.path().join("honey.toml"), value("honey.toml")).unwrap();
     let folder = pod.path().display().to_string();
-    let words = container["command"].as_array().unwrap().iter().map(|word| word.as_str().unwrap());
-    let words: Vec<String> = words.map(|word| word.replace("/etc/honey", &folder)).collect();
-    let arguments: Vec<&str> = words.iter().skip(1).map(String::as_str).collect();
+    let argv = container["command"].as_array().unwrap().iter().map(|word| word.as_str().unwrap());
+    let argv: Vec<String> = argv.map(|word| word.replace("/etc/honey", &folder)).collect();
+    let arguments: Vec<&str> = argv.iter().skip(1).map(String::as_str).collect();
     let mut honey = scene.command(&arguments);
     for variable in container["env"].as_array().unwrap() {
         let name = variable["name"].as_str().unwrap();

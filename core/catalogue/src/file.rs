@@ -33,28 +33,30 @@ pub(crate) fn read(directory: &Path, name: &str) -> Result<String, Diagnostic> {
         return Err(unreadable(format!("`{name}` does not stay inside the catalogue's directory")));
     }
     let full = directory.join(path);
-    let shown = full.display();
+    let display_path = full.display();
     let resolved =
-        full.canonicalize().map_err(|error| unreadable(format!("cannot read {shown}: {error}")))?;
+        full.canonicalize().map_err(|error| unreadable(format!("cannot read {display_path}: {error}")))?;
     let home = directory
         .canonicalize()
         .map_err(|error| unreadable(format!("cannot read {}: {error}", directory.display())))?;
     if !resolved.starts_with(&home) {
-        return Err(unreadable(format!("{shown} leads out of the catalogue's directory")));
+        return Err(unreadable(format!("{display_path} leads out of the catalogue's directory")));
     }
     text_of(&resolved, &full)
 }
 
-/// Reads a file, wherever a link of this name leads; messages name it as `shown`.
-pub(crate) fn text_of(path: &Path, shown: &Path) -> Result<String, Diagnostic> {
-    let shown = shown.display();
-    let size =
-        std::fs::metadata(path).map_err(|error| unreadable(format!("cannot read {shown}: {error}")))?.len();
+/// Reads a file, wherever a link of this name leads; messages name it as `display_path`.
+pub(crate) fn text_of(path: &Path, display_path: &Path) -> Result<String, Diagnostic> {
+    let display_path = display_path.display();
+    let size = std::fs::metadata(path)
+        .map_err(|error| unreadable(format!("cannot read {display_path}: {error}")))?
+        .len();
     if size > FILE_LIMIT * 1024 * 1024 {
-        return Err(unreadable(format!("{shown} is larger than {FILE_LIMIT} MiB")));
+        return Err(unreadable(format!("{display_path} is larger than {FILE_LIMIT} MiB")));
     }
-    let bytes = std::fs::read(path).map_err(|error| unreadable(format!("cannot read {shown}: {error}")))?;
-    String::from_utf8(bytes).map_err(|error| not_utf8(&shown.to_string(), &error))
+    let bytes =
+        std::fs::read(path).map_err(|error| unreadable(format!("cannot read {display_path}: {error}")))?;
+    String::from_utf8(bytes).map_err(|error| not_utf8(&display_path.to_string(), &error))
 }
 
 fn not_utf8(file: &str, error: &std::string::FromUtf8Error) -> Diagnostic {

@@ -63,8 +63,8 @@ fn items(map: &mut Map<String, Value>, kind: &str) -> Result<Vec<Value>, Wrong> 
         return Err((Some("items"), message.to_owned()));
     }
     if let Some(other) = map.keys().find(|key| !OF_A_LIST.contains(&key.as_str())) {
-        let shown = honey_model::text::visible(other, 60);
-        return Err((None, format!("`{shown}` beside the items of a {kind}, which would be lost")));
+        let escaped = honey_model::text::visible(other, 60);
+        return Err((None, format!("`{escaped}` beside the items of a {kind}, which would be lost")));
     }
     match map.remove("items") {
         Some(Value::Array(items)) => Ok(items),

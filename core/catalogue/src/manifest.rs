@@ -22,7 +22,7 @@ pub(crate) struct Manifest {
 
 /// A file as the operator knows it, and the text that came of it.
 struct File<'a> {
-    shown: &'a str,
+    display_path: &'a str,
     template: &'a str,
     rendered: &'a str,
     lines: Lines,
@@ -30,8 +30,8 @@ struct File<'a> {
 
 /// The objects of a rendered file, empty documents left out; what is wrong in each. Without a template `helm` or `kustomize`
 /// made the text.
-pub(crate) fn read(shown: &str, template: &str, rendered: &str) -> Vec<Result<Manifest, Diagnostic>> {
-    let file = File { shown, template, rendered, lines: Lines::of(template, rendered) };
+pub(crate) fn read(display_path: &str, template: &str, rendered: &str) -> Vec<Result<Manifest, Diagnostic>> {
+    let file = File { display_path, template, rendered, lines: Lines::of(template, rendered) };
     let mut found = Vec::new();
     let documents = match template {
         "" => honey_yaml::rendered(rendered),
@@ -69,8 +69,8 @@ impl File<'_> {
     fn refused(&self, error: &honey_yaml::Error) -> Diagnostic {
         let mut message = error.message.clone();
         // A key may be shown, a value of a Secret not.
-        let may_be_shown = error.first.is_some() || !self.is_secret(error.place.line);
-        if let Some(subject) = error.subject.as_ref().filter(|_| may_be_shown) {
+        let may_be_quoted = error.first.is_some() || !self.is_secret(error.place.line);
+        if let Some(subject) = error.subject.as_ref().filter(|_| may_be_quoted) {
             message.push_str(&format!(": `{}`", visible(subject, 60)));
         }
         if let Some(first) = error.first {
@@ -100,16 +100,18 @@ impl File<'_> {
         let text = self.rendered.lines().nth(place.line - 1).unwrap_or_default();
         let (summary, source) = match self.lines.line(place.line) {
             Some(line) => {
-                let summary = format!("{}:{line}: {message}", self.shown);
+                let summary = format!("{}:{line}: {message}", self.display_path);
                 (summary, Some(self.in_template(place, line)))
             }
             None => {
-                let shown = match self.is_secret(place.line) {
+                let quotation = match self.is_secret(place.line) {
                     true => String::new(),
                     false => format!(": `{}`", visible(text.trim(), 100)),
                 };
-                let summary =
-                    format!("{}: {message}, in line {} of the rendered text{shown}", self.shown, place.line);
+                let summary = format!(
+                    "{}: {message}, in line {} of the rendered text{quotation}",
+                    self.display_path, place.line
+                );
                 (summary, None)
             }
         };
@@ -130,7 +132,7 @@ impl File<'_> {
     /// The same place in the template; the whole line where its columns are others.
     fn in_template(&self, place: Position, line: usize) -> honey_model::Source {
         if self.lines.same() {
-            return source(self.shown, place);
+            return source(self.display_path, place);
         }
         let start: usize = self.template.split_inclusive('\n').take(line - 1).map(str::len).sum();
         let template = self.template[start..].lines().next().unwrap_or_default();
@@ -142,7 +144,7 @@ impl File<'_> {
             let indent = template.len() - template.trim_start().len();
             start + indent..start + indent + template.trim().len().max(1)
         };
-        source(self.shown, Position::of(self.template, range))
+        source(self.display_path, Position::of(self.template, range))
     }
 }
 

@@ -137,11 +137,11 @@ fn not_a_text(object: &Value, dotted: &str, path: Vec<String>) -> Problem {
     };
     let key = path.iter().skip(dotted.split('.').count()).map(|key| format!(", key `{}`", visible(key, 60)));
     let secret = object["kind"] == "Secret";
-    let shown = if secret { String::new() } else { format!(" {}", visible(&value.to_string(), 60)) };
+    let quoted_value = if secret { String::new() } else { format!(" {}", visible(&value.to_string(), 60)) };
     Problem {
         code: NO_TEXT,
         message: format!(
-            "`{dotted}`{} is {what}{shown}, where Kubernetes takes a text only",
+            "`{dotted}`{} is {what}{quoted_value}, where Kubernetes takes a text only",
             key.collect::<String>()
         ),
         path,

@@ -18,13 +18,13 @@ pub(crate) fn resolve(
 ) -> Result<BTreeMap<String, Value>, Vec<Diagnostic>> {
     let mut found = Vec::new();
     for name in given.keys().filter(|name| !declaration.parameters.contains_key(*name)) {
-        let shown = visible(name, 80);
+        let escaped = visible(name, 80);
         let near = declaration
             .parameters
             .keys()
             .max_by(|a, b| strsim::jaro_winkler(a, name).total_cmp(&strsim::jaro_winkler(b, name)));
         let mut diagnostic =
-            wrong(name, format!("catalogue `{}` has no parameter `{shown}`", declaration.name));
+            wrong(name, format!("catalogue `{}` has no parameter `{escaped}`", declaration.name));
         if let Some(near) = near.filter(|near| strsim::jaro_winkler(near, name) > 0.8) {
             diagnostic = diagnostic.with_help(format!("did you mean `{near}`?"));
         }

@@ -157,25 +157,25 @@ pub(crate) fn render(
             Diagnostic::error(codes::CATALOGUE_BAD_PARAMETER, text).with_help(help).at("stack.parameters"),
         ]);
     }
-    let shown = |file: &str| directory.join(file).to_string_lossy().into_owned();
+    let display_path = |file: &str| directory.join(file).to_string_lossy().into_owned();
     let mut collected = Collected::of_namespace(&release.namespace);
     let mut hooks_left_out = Vec::new();
     match kind {
         Plain::Manifests => {
             for (file, text) in files {
-                collected.read(&shown(file), file, text, text);
+                collected.read(&display_path(file), file, text, text);
             }
         }
         Plain::Kustomization => {
             let (text, has_charts) = kustomized(directory, release).map_err(|problem| vec![problem])?;
-            collected.read(&shown(KUSTOMIZATIONS[0]), KUSTOMIZATIONS[0], "", &text);
+            collected.read(&display_path(KUSTOMIZATIONS[0]), KUSTOMIZATIONS[0], "", &text);
             if has_charts {
                 hooks_left_out = hooks::sort(&mut collected.objects);
             }
         }
         Plain::Chart => {
             let text = charted(directory, release, values).map_err(|problem| vec![problem])?;
-            collected.read(&shown("Chart.yaml"), "Chart.yaml", "", &text);
+            collected.read(&display_path("Chart.yaml"), "Chart.yaml", "", &text);
             hooks_left_out = hooks::sort(&mut collected.objects);
         }
     }

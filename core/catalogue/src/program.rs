@@ -32,7 +32,7 @@ fn failed(text: &str) -> Diagnostic {
     Diagnostic::error(codes::STACK_NOT_RENDERED, text).at("stack.source")
 }
 
-fn finish(mut child: Child, shown: &str, input: &str) -> Result<String, Diagnostic> {
+fn finish(mut child: Child, command_line: &str, input: &str) -> Result<String, Diagnostic> {
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let (printed, errors, status) = std::thread::scope(|scope| {
         // One that does not read to the end says why by its status.
@@ -43,17 +43,17 @@ fn finish(mut child: Child, shown: &str, input: &str) -> Result<String, Diagnost
         (printed.join().unwrap_or_default(), errors.join().unwrap_or_default(), status)
     });
     let Some(status) = status else {
-        return Err(failed(&format!("`{shown}` did not end within {} s", LIMIT.as_secs())));
+        return Err(failed(&format!("`{command_line}` did not end within {} s", LIMIT.as_secs())));
     };
     // Nobody reads the rest, which ends most programs with an error.
     if printed.len() as u64 >= MOST {
-        return Err(failed(&format!("`{shown}` printed more than {} MiB", MOST / 1024 / 1024)));
+        return Err(failed(&format!("`{command_line}` printed more than {} MiB", MOST / 1024 / 1024)));
     }
     if !status.success() {
         let errors = String::from_utf8_lossy(&errors);
-        return Err(failed(&format!("`{shown}` failed: {}", visible(errors.trim(), 1000))));
+        return Err(failed(&format!("`{command_line}` failed: {}", visible(errors.trim(), 1000))));
     }
-    String::from_utf8(printed).map_err(|_| failed(&format!("`{shown}` printed what is no text")))
+    String::from_utf8(printed).map_err(|_| failed(&format!("`{command_line}` printed what is no text")))
 }
 
 fn read(pipe: Option<impl std::io::Read>) -> Vec<u8> {

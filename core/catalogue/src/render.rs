@@ -36,15 +36,15 @@ impl Catalogue {
         for (phase_order, phase) in self.declaration().phases.iter().enumerate() {
             let before = collected.objects.len();
             for file in &phase.files {
-                let shown = self.display_path(&file.path);
+                let display_path = self.display_path(&file.path);
                 let text = self.text(&file.path);
                 let rendered = if phase.is_template(file) {
-                    template::render(&environment, &shown, text, &values)
+                    template::render(&environment, &display_path, text, &values)
                 } else {
                     Ok(text.to_owned())
                 };
                 match rendered {
-                    Ok(rendered) => collected.read(&shown, &file.path, text, &rendered),
+                    Ok(rendered) => collected.read(&display_path, &file.path, text, &rendered),
                     Err(diagnostic) => collected.wrong.push(diagnostic),
                 }
             }

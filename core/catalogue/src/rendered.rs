@@ -95,8 +95,8 @@ impl Collected {
     }
 
     /// Reads a file's text. `template` is what it was rendered from, so that places are those that the operator sees.
-    pub(crate) fn read(&mut self, shown: &str, file: &str, template: &str, rendered: &str) {
-        for manifest in manifest::read(shown, template, rendered) {
+    pub(crate) fn read(&mut self, display_path: &str, file: &str, template: &str, rendered: &str) {
+        for manifest in manifest::read(display_path, template, rendered) {
             let mut manifest = match manifest {
                 Ok(manifest) => manifest,
                 Err(diagnostic) => {
@@ -125,12 +125,12 @@ impl Collected {
 
 /// Objects that stand twice, with both places. What only a cluster knows of a kind is compared as it is written.
 pub fn doubled(objects: &[RenderedObject]) -> Vec<Diagnostic> {
-    let mut seen: BTreeMap<ObjectIdentity, String> = BTreeMap::new();
+    let mut declared_at: BTreeMap<ObjectIdentity, String> = BTreeMap::new();
     let mut found = Vec::new();
     for entry in objects {
         let Some(identity) = ObjectIdentity::of(&entry.object, &|_, _| None) else { continue };
         let place = entry.place();
-        if let Some(first) = seen.insert(identity.clone(), place.clone()) {
+        if let Some(first) = declared_at.insert(identity.clone(), place.clone()) {
             let summary = format!("{identity} stands in {first} and in {place}");
             found.push(Diagnostic::error(DUPLICATE, summary));
         }

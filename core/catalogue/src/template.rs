@@ -29,18 +29,18 @@ pub(crate) fn environment() -> Environment<'static> {
     environment
 }
 
-/// The text of a template. `shown` is the file's name as it can be opened.
+/// The text of a template. `display_path` is the file's name as it can be opened.
 pub(crate) fn render(
     environment: &Environment<'_>,
-    shown: &str,
+    display_path: &str,
     text: &str,
     values: &BTreeMap<String, Value>,
 ) -> Result<String, Diagnostic> {
-    let kept = keep_lengths(text).map_err(|range| inline_comment(shown, text, range))?;
+    let kept = keep_lengths(text).map_err(|range| inline_comment(display_path, text, range))?;
     environment
-        .template_from_named_str(shown, &kept)
+        .template_from_named_str(display_path, &kept)
         .and_then(|template| template.render(Serde(values)))
-        .map_err(|error| template_error(shown, text, &error))
+        .map_err(|error| template_error(display_path, text, &error))
 }
 
 /// Any value as YAML that stands on one line.
@@ -60,10 +60,12 @@ fn name_part(image: &str) -> String {
     }
 }
 
-fn inline_comment(shown: &str, text: &str, range: std::ops::Range<usize>) -> Diagnostic {
-    let source = place(shown, text, range.start, range.len());
-    let summary =
-        format!("{shown}: `{{#` in the middle of line {}, which would swallow what follows it", source.line);
+fn inline_comment(display_path: &str, text: &str, range: std::ops::Range<usize>) -> Diagnostic {
+    let source = place(display_path, text, range.start, range.len());
+    let summary = format!(
+        "{display_path}: `{{#` in the middle of line {}, which would swallow what follows it",
+        source.line
+    );
     let help = "put a comment on a line of its own; where it is none, put it between `{% raw %}` and `{% endraw %}`, or write \
                 `template = false` at the file's phase in catalogue.toml";
     let mut diagnostic = Diagnostic::error(INLINE_COMMENT, visible(&summary, 400)).with_help(help);
@@ -71,10 +73,10 @@ fn inline_comment(shown: &str, text: &str, range: std::ops::Range<usize>) -> Dia
     diagnostic
 }
 
-fn template_error(shown: &str, text: &str, error: &minijinja::Error) -> Diagnostic {
+fn template_error(display_path: &str, text: &str, error: &minijinja::Error) -> Diagnostic {
     let summary = match error.detail() {
-        Some(detail) => format!("{shown}: {}: {detail}", error.kind()),
-        None => format!("{shown}: {}", error.kind()),
+        Some(detail) => format!("{display_path}: {}: {detail}", error.kind()),
+        None => format!("{display_path}: {}", error.kind()),
     };
     let mut diagnostic =
         Diagnostic::error(BAD_TEMPLATE, visible(&summary, 400)).with_help(match error.kind() {
@@ -87,7 +89,7 @@ fn template_error(shown: &str, text: &str, error: &minijinja::Error) -> Diagnost
         let start: usize = text.split_inclusive('\n').take(number.saturating_sub(1)).map(str::len).sum();
         let line = text[start..].lines().next().unwrap_or_default();
         let indent = line.len() - line.trim_start().len();
-        diagnostic.source = Some(place(shown, text, start + indent, line.trim().len().max(1)));
+        diagnostic.source = Some(place(display_path, text, start + indent, line.trim().len().max(1)));
         diagnostic.summary.push_str(&format!(" in line {number}: `{}`", visible(line.trim(), 100)));
     }
     diagnostic

@@ -180,9 +180,9 @@ fn lists_are_expanded() {
     let item = |name: &str| format!("- {}", map(name, "data: {x: 'y'}").replace('\n', "\n  "));
     let list = format!("apiVersion: v1\nkind: List\nmetadata: {{}}\nitems:\n{}\n{}\n", item("a"), item("b"));
     let found = render(&list);
-    let shown: Vec<(&str, Option<usize>)> =
+    let summaries: Vec<(&str, Option<usize>)> =
         found.iter().map(|object| (object.identity().3, object.line)).collect();
-    assert_eq!(shown, [("a", Some(5)), ("b", Some(9))]);
+    assert_eq!(summaries, [("a", Some(5)), ("b", Some(9))]);
     assert_eq!(found[1].place(), "x.yaml:9");
     let typed = "apiVersion: v1\nkind: ConfigMapList\nitems:\n- metadata: {name: a}\n- metadata: {name: b}\n  data: {c: d}\n";
     let found = render(typed);

@@ -52,9 +52,9 @@ fn codes(found: &Result<Vec<RenderedObject>, Vec<Diagnostic>>) -> Vec<&str> {
 fn objects_come_in_order_with_their_phase() {
     let two = format!("{}---\n---\n{}", map("b"), map("{{ name | yaml }}"));
     let objects = render(&map("a"), &two, json!({"name": "c"})).unwrap();
-    let shown: Vec<_> =
+    let summaries: Vec<_> =
         objects.iter().map(|object| (object.identity().3, object.phase.as_str(), object.gate)).collect();
-    assert_eq!(shown, [("a", "one", false), ("b", "two", true), ("c", "two", true)]);
+    assert_eq!(summaries, [("a", "one", false), ("b", "two", true), ("c", "two", true)]);
 }
 
 #[test]

@@ -42,27 +42,27 @@ impl Arguments {
     ///
     /// # Errors
     /// What there is to say instead of running: a mistake, help, the version.
-    pub(crate) fn read(words: &[OsString]) -> Result<Self, clap::Error> {
-        let mut arguments = Self::ordinary(words).map_or_else(|| Self::with_whole_definition(words), Ok)?;
+    pub(crate) fn read(argv: &[OsString]) -> Result<Self, clap::Error> {
+        let mut arguments = Self::ordinary(argv).map_or_else(|| Self::with_whole_definition(argv), Ok)?;
         if !arguments.global.set.is_empty() {
-            arguments.global.set = settings(words)?;
+            arguments.global.set = settings(argv)?;
         }
         Ok(arguments)
     }
 
     /// A line that runs a command and has no `~`, read with the definition of that command alone: to define them all is a
     /// tenth of the time that a short one takes.
-    fn ordinary(words: &[OsString]) -> Option<Self> {
-        if words.iter().any(|word| word.as_encoded_bytes().contains(&b'~')) {
+    fn ordinary(argv: &[OsString]) -> Option<Self> {
+        if argv.iter().any(|word| word.as_encoded_bytes().contains(&b'~')) {
             return None;
         }
         let line = clap::Command::new("honey").disable_help_subcommand(true).subcommands(command::deferred());
-        Self::from_arg_matches_mut(&mut Global::augment_args(line).try_get_matches_from(words).ok()?).ok()
+        Self::from_arg_matches_mut(&mut Global::augment_args(line).try_get_matches_from(argv).ok()?).ok()
     }
 
-    fn with_whole_definition(words: &[OsString]) -> Result<Self, clap::Error> {
+    fn with_whole_definition(argv: &[OsString]) -> Result<Self, clap::Error> {
         let mut line = with_home(Self::command());
-        let mut found = line.try_get_matches_from_mut(words)?;
+        let mut found = line.try_get_matches_from_mut(argv)?;
         Self::from_arg_matches_mut(&mut found).map_err(|error| error.format(&mut line))
     }
 }
@@ -81,10 +81,10 @@ fn with_home(line: clap::Command) -> clap::Command {
 
 /// What `--set` says anywhere on a command line, in its order. Of an option that every command takes, clap keeps what
 /// stands behind one of them: here each has its own.
-fn settings(words: &[OsString]) -> Result<Vec<(String, String)>, clap::Error> {
+fn settings(argv: &[OsString]) -> Result<Vec<(String, String)>, clap::Error> {
     let line = Arguments::command().mut_arg("set", |set| set.global(false));
     let set: Vec<Arg> = line.get_arguments().filter(|argument| argument.get_id() == "set").cloned().collect();
-    let found = on_every_command(line, &set).try_get_matches_from(words)?;
+    let found = on_every_command(line, &set).try_get_matches_from(argv)?;
     let (mut settings, mut level) = (Vec::new(), Some(&found));
     while let Some(matches) = level {
         settings.extend(matches.get_many::<(String, String)>("set").into_iter().flatten().cloned());
@@ -137,8 +137,8 @@ mod tests {
             ("honey node --set a=1 list", "a"),
             ("honey --set=a=1 -v kubectl get --set x", "a"),
         ] {
-            let words: Vec<OsString> = line.split(' ').map(OsString::from).collect();
-            let set = super::Arguments::read(&words).unwrap().global.set;
+            let argv: Vec<OsString> = line.split(' ').map(OsString::from).collect();
+            let set = super::Arguments::read(&argv).unwrap().global.set;
             assert_eq!(set.into_iter().map(|(path, _)| path).collect::<String>(), settings, "{line}");
         }
     }
@@ -153,18 +153,18 @@ mod tests {
         let line = clap::Command::new("honey").disable_help_subcommand(true).max_term_width(100);
         let alone = <super::Global as clap::Args>::augment_args(line.subcommands(super::command::deferred()));
         assert_eq!(described(alone), described(super::Arguments::command()));
-        let words = ["honey", "--json", "node", "list", "-v"].map(OsString::from);
+        let argv = ["honey", "--json", "node", "list", "-v"].map(OsString::from);
         assert!(
-            super::Arguments::ordinary(&words)
+            super::Arguments::ordinary(&argv)
                 .is_some_and(|read| read.global.json && read.global.verbose == 1)
         );
     }
 
     #[test]
     fn a_path_may_begin_in_the_operators_home() {
-        let words =
+        let argv =
             ["honey", "--config=~/shop.toml", "kubeconfig", "--merge=~/.kube/config"].map(OsString::from);
-        let arguments = super::Arguments::read(&words).unwrap();
+        let arguments = super::Arguments::read(&argv).unwrap();
         let home = std::env::home_dir().unwrap();
         assert_eq!(arguments.global.config, Some(home.join("shop.toml")));
         let merged = Some(Some(home.join(".kube/config")));

@@ -88,8 +88,8 @@ impl Failure {
     pub(crate) fn report(self, output: &Output) -> Exit {
         match self {
             Self::Diagnostics(exit, findings) => {
-                let shown = output.diagnostics(&findings, &reader());
-                if shown.is_ok() { exit } else { Exit::Failed }
+                let written = output.diagnostics(&findings, &reader());
+                if written.is_ok() { exit } else { Exit::Failed }
             }
             Self::Fault(exit, fault) => {
                 if output.awaits_document() {

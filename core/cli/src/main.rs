@@ -44,8 +44,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     panic::install();
-    let words: Vec<_> = std::env::args_os().collect();
-    let arguments = match Arguments::read(&words) {
+    let argv: Vec<_> = std::env::args_os().collect();
+    let arguments = match Arguments::read(&argv) {
         Ok(arguments) => arguments,
         Err(error) => return failure::refused_arguments(&error).into(),
     };

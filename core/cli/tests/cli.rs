@@ -46,12 +46,12 @@ impl TestProject {
     }
 
     /// Everything a shell would see, in one text.
-    fn seen(&self, arguments: &[&str]) -> String {
-        seen(&self.run(arguments))
+    fn transcript(&self, arguments: &[&str]) -> String {
+        transcript(&self.run(arguments))
     }
 }
 
-fn seen(output: &Output) -> String {
+fn transcript(output: &Output) -> String {
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
     let code = output.status.code().unwrap();
     format!("exit {code}\n--- stdout\n{}--- stderr\n{}", text(&output.stdout), text(&output.stderr))
@@ -167,10 +167,10 @@ fn no_command_is_forgotten_in_the_help_tests() {
 fn help_says_what_the_option_says() {
     let place = TestProject::new();
     for command in [&[][..], &["plan"], &["node", "drain"]] {
-        let asked = place.seen(&[&["help"], command].concat());
-        assert_eq!(asked, place.seen(&[command, &["--help"]].concat()));
+        let asked = place.transcript(&[&["help"], command].concat());
+        assert_eq!(asked, place.transcript(&[command, &["--help"]].concat()));
     }
-    let unknown = place.seen(&["help", "plna"]);
+    let unknown = place.transcript(&["help", "plna"]);
     assert!(unknown.starts_with("exit 2\n") && unknown.contains("'plan'"), "{unknown}");
 }
 
@@ -178,8 +178,8 @@ fn help_says_what_the_option_says() {
 fn version_names_the_formats() {
     let place = TestProject::new();
     let version = env!("CARGO_PKG_VERSION");
-    assert_eq!(place.seen(&["version"]), format!("exit 0\n--- stdout\nhoney {version}\n--- stderr\n"));
-    assert_eq!(place.seen(&["--version"]), place.seen(&["version"]));
+    assert_eq!(place.transcript(&["version"]), format!("exit 0\n--- stdout\nhoney {version}\n--- stderr\n"));
+    assert_eq!(place.transcript(&["--version"]), place.transcript(&["version"]));
     let json: serde_json::Value = serde_json::from_slice(&place.run(&["version", "--json"]).stdout).unwrap();
     assert_eq!(json["version"], version);
     assert_eq!(
@@ -191,9 +191,9 @@ fn version_names_the_formats() {
 #[test]
 fn codes_are_explained() {
     let place = TestProject::new();
-    insta::assert_snapshot!("explain-page", place.seen(&["explain", "hny0103"]));
-    insta::assert_snapshot!("explain-unknown", place.seen(&["explain", "HNY9999"]));
-    insta::assert_snapshot!("explain-plugin", place.seen(&["explain", "hetzner::limit"]));
+    insta::assert_snapshot!("explain-page", place.transcript(&["explain", "hny0103"]));
+    insta::assert_snapshot!("explain-unknown", place.transcript(&["explain", "HNY9999"]));
+    insta::assert_snapshot!("explain-plugin", place.transcript(&["explain", "hetzner::limit"]));
     let list = stdout(&place.run(&["explain"]));
     assert_eq!(list.lines().count(), honey_model::codes::PAGES.len());
     let json: serde_json::Value = serde_json::from_slice(&place.run(&["explain", "--json"]).stdout).unwrap();
@@ -205,7 +205,7 @@ fn init_writes_what_honey_reads() {
     for provider in ["hetzner", "ovh", "generic-ssh"] {
         let place = TestProject::new();
         let output = place.run(&["init", "--provider", provider, "--name", "shop"]);
-        insta::assert_snapshot!(format!("init-{provider}"), seen(&output));
+        insta::assert_snapshot!(format!("init-{provider}"), transcript(&output));
         let written = std::fs::read_to_string(place.path().join("honey.toml")).unwrap();
         insta::assert_snapshot!(format!("init-{provider}-file"), written);
         let path = place.path().join("honey.toml");
@@ -218,7 +218,7 @@ fn init_writes_what_honey_reads() {
 #[test]
 fn init_never_overwrites() {
     let place = TestProject::with("mine");
-    insta::assert_snapshot!(place.seen(&["init"]));
+    insta::assert_snapshot!(place.transcript(&["init"]));
     assert_eq!(std::fs::read_to_string(place.path().join("honey.toml")).unwrap(), "mine");
     let other = place.run(&["init", "--config", "other.toml", "--json"]);
     assert_eq!(other.status.code(), Some(0));
@@ -250,10 +250,10 @@ fn wrong_configurations_are_explained_with_their_lines() {
     ];
     for (name, text) in cases {
         assert_ne!(text, GOOD);
-        let shown = TestProject::with(&text).seen(&["plan"]);
-        assert!(shown.starts_with("exit 2\n"), "{shown}");
-        assert!(!shown.contains("4711"), "{shown}");
-        insta::assert_snapshot!(format!("configuration-{name}"), shown);
+        let output = TestProject::with(&text).transcript(&["plan"]);
+        assert!(output.starts_with("exit 2\n"), "{output}");
+        assert!(!output.contains("4711"), "{output}");
+        insta::assert_snapshot!(format!("configuration-{name}"), output);
     }
 }
 
@@ -261,19 +261,22 @@ fn wrong_configurations_are_explained_with_their_lines() {
 fn overrides_are_named_when_they_are_wrong() {
     let place = TestProject::with(GOOD);
     let output = place.command(&["plan"]).env("HONEY_CLUSTER__SERVERS", "many").output().unwrap();
-    insta::assert_snapshot!("configuration-environment", seen(&output));
-    insta::assert_snapshot!("configuration-set", place.seen(&["plan", "--set", "cluster.servers=2"]));
-    insta::assert_snapshot!("configuration-set-usage", place.seen(&["plan", "--set", "cluster.servers"]));
-    insta::assert_snapshot!("configuration-profile", place.seen(&["plan", "--profile", "x"]));
-    insta::assert_snapshot!("configuration-instance", place.seen(&["plan", "--provider", "mian"]));
+    insta::assert_snapshot!("configuration-environment", transcript(&output));
+    insta::assert_snapshot!("configuration-set", place.transcript(&["plan", "--set", "cluster.servers=2"]));
+    insta::assert_snapshot!(
+        "configuration-set-usage",
+        place.transcript(&["plan", "--set", "cluster.servers"])
+    );
+    insta::assert_snapshot!("configuration-profile", place.transcript(&["plan", "--profile", "x"]));
+    insta::assert_snapshot!("configuration-instance", place.transcript(&["plan", "--provider", "mian"]));
 }
 
 #[test]
 fn a_missing_configuration_says_what_to_do() {
     let place = TestProject::new();
-    insta::assert_snapshot!("configuration-missing", place.seen(&["plan"]));
+    insta::assert_snapshot!("configuration-missing", place.transcript(&["plan"]));
     let output = place.command(&["plan"]).env("HONEY_CONFIG", "elsewhere.toml").output().unwrap();
-    assert!(seen(&output).contains("elsewhere.toml"));
+    assert!(transcript(&output).contains("elsewhere.toml"));
 }
 
 /// A project that needs no plugin.
@@ -282,7 +285,7 @@ const VALUES: &str = "version = 1\n[project]\nname = \"shop\"\n[values.a]\ninput
 #[test]
 fn a_value_that_changes_is_planned_and_so_is_what_refers_to_it() {
     let place = TestProject::with(&format!("{VALUES}[values.b]\ninput = \"${{values.a}}\"\n"));
-    let plan = |more: &[&str]| place.seen(&[&["plan", "--detailed-exitcode"], more].concat());
+    let plan = |more: &[&str]| place.transcript(&[&["plan", "--detailed-exitcode"], more].concat());
     let other = ["--set", "values.a.input=2"];
     assert!(place.run(&["apply", "--yes"]).status.success());
     assert!(plan(&[]).starts_with("exit 0\n"), "{}", plan(&[]));
@@ -300,17 +303,20 @@ fn the_configuration_is_found_from_a_folder_below() {
     std::fs::create_dir_all(&below).unwrap();
     let run = |arguments: &[&str]| place.command(arguments).current_dir(&below).output().unwrap();
     let planned = run(&["plan"]);
-    assert_eq!(planned.status.code(), Some(0), "{}", seen(&planned));
+    assert_eq!(planned.status.code(), Some(0), "{}", transcript(&planned));
     let file = place.path().canonicalize().unwrap().join("honey.toml");
     let line = format!("configuration: {}\n", file.display());
-    assert_eq!(seen(&planned).matches(&line).count(), 1, "{}", seen(&planned));
+    assert_eq!(transcript(&planned).matches(&line).count(), 1, "{}", transcript(&planned));
     assert!(place.path().join(".honey").is_dir(), "the state lies beside the configuration");
     assert!(!below.join(".honey").exists());
-    assert!(!place.seen(&["plan"]).contains("configuration: "), "that of the current folder is not named");
+    assert!(
+        !place.transcript(&["plan"]).contains("configuration: "),
+        "that of the current folder is not named"
+    );
     let named = run(&["plan", "--config", "other.toml"]);
-    assert!(seen(&named).contains("cannot read `other.toml`"), "{}", seen(&named));
+    assert!(transcript(&named).contains("cannot read `other.toml`"), "{}", transcript(&named));
     let written = run(&["init", "--provider", "generic-ssh"]);
-    assert!(written.status.success() && below.join("honey.toml").is_file(), "{}", seen(&written));
+    assert!(written.status.success() && below.join("honey.toml").is_file(), "{}", transcript(&written));
 }
 
 #[test]
@@ -322,7 +328,7 @@ fn what_a_command_prints_for_the_configuration_starts_from_its_folder() {
     std::fs::write(below.join("k8s/a.yaml"), manifest).unwrap();
     let printed = |arguments: &[&str], wanted: &str| {
         let output = place.command(arguments).current_dir(&below).output().unwrap();
-        assert!(stdout(&output).contains(wanted), "{}", seen(&output));
+        assert!(stdout(&output).contains(wanted), "{}", transcript(&output));
     };
     for typed in ["k8s", "../deploy/k8s"] {
         printed(&["stack", "inspect", typed], "source = \"deploy/k8s\"\n");
@@ -339,7 +345,7 @@ fn a_new_key_takes_the_place_of_no_other() {
     let key = || std::fs::read_to_string(place.path().join("honey-key.txt")).unwrap();
     assert!(place.run(&["state", "key"]).status.success());
     let first = key();
-    let refused = place.seen(&["state", "key"]);
+    let refused = place.transcript(&["state", "key"]);
     assert!(refused.starts_with("exit 2\n") && refused.contains("HNY0901"), "{refused}");
     assert_eq!(key(), first);
 }
@@ -347,7 +353,7 @@ fn a_new_key_takes_the_place_of_no_other() {
 #[test]
 fn a_configuration_is_checked_without_a_state() {
     let place = TestProject::with(VALUES);
-    assert_eq!(place.seen(&["validate"]), "exit 0\n--- stdout\nhoney.toml is valid\n--- stderr\n");
+    assert_eq!(place.transcript(&["validate"]), "exit 0\n--- stdout\nhoney.toml is valid\n--- stderr\n");
     assert!(!place.path().join(".honey").exists(), "a check leaves nothing behind");
     let cycle =
         TestProject::with(&format!("{VALUES}after = [\"b\"]\n[values.b]\ninput = \"${{values.a}}\"\n"));
@@ -359,7 +365,7 @@ fn a_configuration_is_checked_without_a_state() {
 #[test]
 fn a_plan_is_saved_over_plans_alone() {
     let place = TestProject::with(VALUES);
-    let refused = place.seen(&["plan", "-o", "honey.toml"]);
+    let refused = place.transcript(&["plan", "-o", "honey.toml"]);
     assert!(refused.starts_with("exit 2\n") && refused.contains("HNY0901"), "{refused}");
     assert_eq!(std::fs::read_to_string(place.path().join("honey.toml")).unwrap(), VALUES);
     std::fs::write(place.path().join("first.plan"), "").unwrap();
@@ -371,7 +377,7 @@ fn a_plan_is_saved_over_plans_alone() {
 #[test]
 fn a_file_that_cannot_be_written_is_named() {
     let place = TestProject::with(VALUES);
-    let refused = place.seen(&["plan", "-o", "missing/a.plan"]);
+    let refused = place.transcript(&["plan", "-o", "missing/a.plan"]);
     assert!(refused.starts_with("exit 1\n") && refused.contains("missing/a.plan"), "{refused}");
     assert!(!place.path().join(".honey").exists(), "it is said before the plan is made");
 }
@@ -381,22 +387,22 @@ fn with_json_there_is_one_document_whatever_fails() {
     let place = TestProject::with(VALUES);
     let document = |arguments: &[&str]| {
         let output = place.run(arguments);
-        assert_eq!(output.status.code(), Some(1), "{}", seen(&output));
+        assert_eq!(output.status.code(), Some(1), "{}", transcript(&output));
         let read = serde_json::from_slice::<serde_json::Value>(&output.stdout);
-        (read.unwrap_or_else(|error| panic!("{error}: {}", seen(&output))), seen(&output))
+        (read.unwrap_or_else(|error| panic!("{error}: {}", transcript(&output))), transcript(&output))
     };
     let (refused, _) = document(&["plan", "--json", "-o", "missing/a.plan"]);
     assert_eq!(refused["diagnostics"][0]["code"], "HNY0906");
     // The plan is there, and cannot be saved.
-    let (planned, seen) = document(&["plan", "--json", "-o", "/dev/full"]);
-    assert!(planned["operations"].is_array() && seen.contains("HNY0906"), "{seen}");
+    let (planned, transcript) = document(&["plan", "--json", "-o", "/dev/full"]);
+    assert!(planned["operations"].is_array() && transcript.contains("HNY0906"), "{transcript}");
 }
 
 #[test]
 fn a_plan_that_explains_one_address_is_saved_too() {
     let place = TestProject::with(VALUES);
     let explained = place.run(&["plan", "--why", "values/a", "-o", "a.plan", "--detailed-exitcode"]);
-    assert_eq!(explained.status.code(), Some(3), "{}", seen(&explained));
+    assert_eq!(explained.status.code(), Some(3), "{}", transcript(&explained));
     assert_eq!(place.run(&["apply", "a.plan"]).status.code(), Some(0));
 }
 
@@ -406,7 +412,7 @@ fn a_saved_plan_has_its_profile_and_settings_beside_those_that_are_given_again()
         TestProject::with(&format!("{VALUES}[values.b]\ninput = 1\n[profile.large.values.a]\ninput = 2\n"));
     let run = |arguments: &[&str], profile: &str| {
         let output = place.command(arguments).env("HONEY_PROFILE", profile).output().unwrap();
-        assert_eq!(output.status.code(), Some(0), "{}", seen(&output));
+        assert_eq!(output.status.code(), Some(0), "{}", transcript(&output));
     };
     let settings = ["--set", "values.b.input=3", "--set", "limits.parallel=5"];
     run(&[&["plan", "-o", "large.plan"][..], &settings].concat(), "large");
@@ -426,7 +432,7 @@ fn plugins_are_not_as_locked_where_no_configuration_names_any() {
         &["plugin", "lock"],
         &["plugin", "list", "--config", "typo.toml"],
     ] {
-        let refused = place.seen(arguments);
+        let refused = place.transcript(arguments);
         assert!(refused.starts_with("exit 2\n") && refused.contains("HNY0101"), "{refused}");
     }
     assert!(!place.path().join("honey.lock").exists());
@@ -442,7 +448,7 @@ fn plugins_are_locked_by_a_configuration_from_a_pipe() {
     let mut honey = command.spawn().unwrap();
     honey.stdin.take().unwrap().write_all(VALUES.as_bytes()).unwrap();
     let output = honey.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}", seen(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", transcript(&output));
 }
 
 #[test]
@@ -450,7 +456,7 @@ fn findings_are_a_document_with_json() {
     let place = TestProject::with(&GOOD.replace("plugin = ", "plugn = "));
     let output = place.run(&["plan", "--json"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(output.stderr.is_empty(), "{}", seen(&output));
+    assert!(output.stderr.is_empty(), "{}", transcript(&output));
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(json["diagnostics"][0]["code"], "HNY0103");
     assert_eq!(json["diagnostics"][0]["source"]["line"], 5);
@@ -471,8 +477,8 @@ fn a_missing_subcommand_is_a_finding_and_no_help_page() {
 #[test]
 fn colour_is_only_used_where_asked() {
     let place = TestProject::with(&GOOD.replace("plugin = ", "plugn = "));
-    assert!(!place.seen(&["plan"]).contains('\u{1b}'));
-    assert!(place.seen(&["plan", "--color", "always"]).contains('\u{1b}'));
+    assert!(!place.transcript(&["plan"]).contains('\u{1b}'));
+    assert!(place.transcript(&["plan", "--color", "always"]).contains('\u{1b}'));
 }
 
 #[test]
@@ -482,9 +488,9 @@ fn a_line_of_any_length_is_shown_through_a_window() {
         &GOOD.replace("plugin = \"hetzner\"", &format!("plugin = \"hetzner\"\nmachines = [\"{long}\", 3]")),
     );
     let output = place.run(&["plan"]);
-    assert_eq!(output.status.code(), Some(2), "{}", seen(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", transcript(&output));
     assert!(output.stderr.len() < 8000, "{} bytes", output.stderr.len());
-    assert!(seen(&output).contains("honey.toml:6:100017"), "{}", seen(&output));
+    assert!(transcript(&output).contains("honey.toml:6:100017"), "{}", transcript(&output));
 }
 
 #[test]
@@ -495,15 +501,15 @@ fn acknowledged_warnings_are_not_shown() {
         place.command(&["plan", "--json"]).env("HONEY_CLUSTER_SERVERS", "1").output().unwrap()
     };
     assert_eq!(
-        seen(&run(values)).matches("HNY0107").count(),
+        transcript(&run(values)).matches("HNY0107").count(),
         2,
         "with the hint to its page: {}",
-        seen(&run(values))
+        transcript(&run(values))
     );
     // With `--json` standard output is one document, and progress is still reported beside it.
     let quiet = run(&format!("{values}[diagnostics]\nacknowledge = [\"HNY0107\"]\n"));
-    assert!(quiet.status.success() && !seen(&quiet).contains("HNY0107"), "{}", seen(&quiet));
-    assert!(String::from_utf8_lossy(&quiet.stderr).contains("refresh"), "{}", seen(&quiet));
+    assert!(quiet.status.success() && !transcript(&quiet).contains("HNY0107"), "{}", transcript(&quiet));
+    assert!(String::from_utf8_lossy(&quiet.stderr).contains("refresh"), "{}", transcript(&quiet));
     serde_json::from_slice::<serde_json::Value>(&quiet.stdout).unwrap();
 }
 
@@ -526,7 +532,7 @@ fn options_that_do_not_go_together_are_refused() {
         &["nonsense"],
     ] {
         let output = place.run(arguments);
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}\n{}", seen(&output));
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}\n{}", transcript(&output));
         assert!(output.stdout.is_empty());
     }
 }
@@ -550,7 +556,7 @@ fn a_lab_leaves_alone_what_is_somebodys() {
         std::fs::create_dir(place.path().join("secrets")).unwrap();
         std::fs::write(place.path().join(file), text).unwrap();
         for more in [&[][..], &["--detach"]] {
-            let refused = place.seen(&[&["lab", "up", "--directory", "."], more].concat());
+            let refused = place.transcript(&[&["lab", "up", "--directory", "."], more].concat());
             assert!(refused.starts_with("exit 2\n") && refused.contains("HNY0901"), "{refused}");
         }
         assert_eq!(std::fs::read_to_string(place.path().join(file)).unwrap(), text);
@@ -561,11 +567,11 @@ fn a_lab_leaves_alone_what_is_somebodys() {
 #[test]
 fn a_lab_starts_answers_and_stops() {
     let place = TestProject::new();
-    insta::assert_snapshot!("lab-none", place.seen(&["lab", "status"]));
+    insta::assert_snapshot!("lab-none", place.transcript(&["lab", "status"]));
     assert_eq!(place.run(&["lab", "down"]).status.code(), Some(0));
     let up = place.run(&["lab", "up", "--detach", "--seed", "3", "--time-scale", "0"]);
     let log = std::fs::read_to_string(place.path().join("lab/lab.log")).unwrap_or_default();
-    assert_eq!(up.status.code(), Some(0), "{}\n{log}", seen(&up));
+    assert_eq!(up.status.code(), Some(0), "{}\n{log}", transcript(&up));
     let path: PathBuf = place.path().join("lab/honey.toml");
     honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
     let again = place.run(&["lab", "up"]);
@@ -605,7 +611,7 @@ fn what_took_the_port_of_a_lab_is_not_stopped() {
 #[test]
 fn the_checks_of_a_plugin_answer_to_their_earlier_options() {
     let place = TestProject::new();
-    let listed = place.seen(&["plugin", "test", "--checks"]);
+    let listed = place.transcript(&["plugin", "test", "--checks"]);
     assert!(listed.starts_with("exit 0") && listed.contains("create-twice-makes-one"), "{listed}");
-    assert_eq!(place.seen(&["plugin", "test", "--laws", "--law", "create-twice-makes-one"]), listed);
+    assert_eq!(place.transcript(&["plugin", "test", "--laws", "--law", "create-twice-makes-one"]), listed);
 }

@@ -129,15 +129,17 @@ fn read_at(live: &Value, place: &str) -> Digests {
 
 /// What a plan compares: as wanted where the pods were started with the same, a digest where not.
 pub fn compared(uses: &BTreeMap<String, Value>, wanted: &Digests, live: &Digests) -> Value {
-    let mut seen = Map::new();
+    let mut observed = Map::new();
     for (source, values) in uses {
         match (wanted.get(source), live.get(source)) {
-            (Some(wanted), Some(live)) if wanted == live => drop(seen.insert(source.clone(), values.clone())),
-            (_, Some(live)) => drop(seen.insert(source.clone(), json!(format!("hmac:{live}")))),
+            (Some(wanted), Some(live)) if wanted == live => {
+                drop(observed.insert(source.clone(), values.clone()));
+            }
+            (_, Some(live)) => drop(observed.insert(source.clone(), json!(format!("hmac:{live}")))),
             (_, None) => {}
         }
     }
-    Value::Object(seen)
+    Value::Object(observed)
 }
 
 #[cfg(test)]
@@ -200,8 +202,8 @@ mod tests {
         let uses =
             BTreeMap::from([("Secret/a".to_owned(), json!({"k": 1})), ("Secret/b".to_owned(), json!({}))]);
         let of = |a: &str, b: &str| digests(&[("Secret/a", a), ("Secret/b", b)]);
-        let seen = compared(&uses, &of("1", "2"), &of("1", "3"));
-        assert_eq!(seen, json!({"Secret/a": {"k": 1}, "Secret/b": "hmac:3"}));
+        let observed = compared(&uses, &of("1", "2"), &of("1", "3"));
+        assert_eq!(observed, json!({"Secret/a": {"k": 1}, "Secret/b": "hmac:3"}));
         assert_eq!(compared(&uses, &of("1", "2"), &Digests::new()), json!({}));
     }
 }

@@ -233,14 +233,14 @@ fn choose_instance(merged: &Value, options: &LoadOptions) -> (Option<String>, Op
     match asked.or(default) {
         Some(name) if known.contains(&name.as_str()) => (Some(name), None),
         Some(name) => {
-            let shown = honey_model::text::visible(&name, 60);
+            let escaped = honey_model::text::visible(&name, 60);
             let misspelt = suggest::nearest(&name, known.iter().copied()).is_some();
             let mut help = suggest::help(&name, known, "the configuration has no [instances.NAME] table");
             if by_flag && !misspelt {
                 help.push_str("; one that still has machines needs its table, also to be destroyed");
             }
             let diagnostic =
-                Diagnostic::error(codes::UNKNOWN_INSTANCE, format!("there is no instance `{shown}`"))
+                Diagnostic::error(codes::UNKNOWN_INSTANCE, format!("there is no instance `{escaped}`"))
                     .with_help(help);
             let at = if by_flag { path::of(&["instances"]) } else { path::of(&["project", "default"]) };
             let finding = Finding::new(diagnostic, at, Focus::Value).needing(path::of(&["instances"]));

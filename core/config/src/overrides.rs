@@ -47,7 +47,7 @@ pub(crate) fn environment(
         let setting = name.strip_prefix("HONEY_").filter(|_| !holds_secret(name, below));
         let Some(setting) = setting else { continue };
         if !setting.contains("__") {
-            problems.extend(looks_like_a_setting(name, setting));
+            problems.extend(misspelled_setting(name, setting));
             continue;
         }
         let segments: Vec<&str> = setting.split("__").collect();
@@ -74,7 +74,7 @@ fn holds_secret(variable: &str, below: &[&Dict]) -> bool {
 }
 
 /// `HONEY_CLUSTER_SERVERS` was probably meant to be `HONEY_CLUSTER__SERVERS`.
-fn looks_like_a_setting(name: &str, setting: &str) -> Option<Diagnostic> {
+fn misspelled_setting(name: &str, setting: &str) -> Option<Diagnostic> {
     if NOT_SETTINGS.contains(&setting) {
         return None;
     }

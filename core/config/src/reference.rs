@@ -116,7 +116,7 @@ impl fmt::Display for Described {
         f.write_str(match self {
             Self::Table => "table",
             Self::OneOfKeys => "one of the keys below",
-            Self::Other(words) => words.as_str(),
+            Self::Other(description) => description.as_str(),
         })
     }
 }
@@ -146,7 +146,7 @@ fn describe(
             choices.iter().map(|choice| describe(choice, path, parent, waiting).to_string()).collect();
         return Described::Other(descriptions.join(", or "));
     }
-    let words = match shape::type_of(resolved) {
+    let description = match shape::type_of(resolved) {
         Some("object") if resolved.get("properties").is_some() => {
             // An instance's own cluster settings are the section `cluster` again.
             if path.ends_with(".cluster") && !parent.is_empty() {
@@ -160,7 +160,7 @@ fn describe(
                 let kind = describe(inner, &format!("{path}.NAME"), path, waiting);
                 match &kind {
                     Described::Table | Described::OneOfKeys => "tables by name".to_owned(),
-                    Described::Other(words) => format!("{words} by name"),
+                    Described::Other(description) => format!("{description} by name"),
                 }
             }
             _ => "table of any values".to_owned(),
@@ -175,7 +175,7 @@ fn describe(
         Some(other) => other.to_owned(),
         None => "any value".to_owned(),
     };
-    Described::Other(words)
+    Described::Other(description)
 }
 
 fn one_line(text: &str) -> String {

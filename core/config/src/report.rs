@@ -30,8 +30,8 @@ pub(crate) fn report(
     let positions = document.positions();
     let (findings, others) = fold(findings);
     let cut = findings.len().saturating_sub(REPORT_LIMIT);
-    let shown = findings.into_iter().zip(others).take(REPORT_LIMIT);
-    let mut placed: Vec<Diagnostic> = shown
+    let reported = findings.into_iter().zip(others).take(REPORT_LIMIT);
+    let mut placed: Vec<Diagnostic> = reported
         .map(|(finding, others)| {
             let mut diagnostic = place(finding, merged, &positions);
             if let Some(others) = others {
@@ -58,19 +58,19 @@ pub(crate) fn report(
 
 /// One finding for what is the same mistake at several places, with the other places in words.
 fn fold(findings: Vec<Finding>) -> (Vec<Finding>, Vec<Option<String>>) {
-    let mut seen: HashMap<(Code, String), usize> = HashMap::new();
+    let mut first_index: HashMap<(Code, String), usize> = HashMap::new();
     let mut kept: Vec<Finding> = Vec::new();
     let mut others: Vec<Vec<String>> = Vec::new();
     for finding in findings {
         let key = (finding.diagnostic.code.clone(), finding.diagnostic.summary.clone());
-        match seen.get(&key) {
+        match first_index.get(&key) {
             // The same place seen twice, as under an instance's own settings, is told apart later.
             Some(&first) if kept[first].path != finding.path => {
                 others[first].push(finding.diagnostic.path);
             }
             Some(_) => {}
             None => {
-                seen.insert(key, kept.len());
+                first_index.insert(key, kept.len());
                 kept.push(finding);
                 others.push(Vec::new());
             }
@@ -80,11 +80,11 @@ fn fold(findings: Vec<Finding>) -> (Vec<Finding>, Vec<Option<String>>) {
         paths.dedup();
         let more = paths.len().saturating_sub(OTHERS_LISTED);
         paths.truncate(OTHERS_LISTED);
-        let shown = paths.iter().map(|path| format!("`{path}`")).collect::<Vec<_>>().join(", ");
+        let list = paths.iter().map(|path| format!("`{path}`")).collect::<Vec<_>>().join(", ");
         match (paths.is_empty(), more) {
             (true, _) => None,
-            (false, 0) => Some(format!("the same at {shown}")),
-            (false, more) => Some(format!("the same at {shown} and {more} more")),
+            (false, 0) => Some(format!("the same at {list}")),
+            (false, more) => Some(format!("the same at {list} and {more} more")),
         }
     };
     (kept, others.into_iter().map(describe).collect())

@@ -28,10 +28,10 @@ pub fn check<'a>(
 /// By hand, and not by a validator of JSON Schema: a reference fits where its value will, a part of the settings lacks
 /// nothing, and a misspelt key is one finding with a suggestion and not two.
 fn walk(value: &Value, schema: &Value, at: &Path, whole: bool, found: &mut Vec<Diagnostic>) {
-    let shown = path::render(at);
+    let display_path = path::render(at);
     let mut wrong = |expected: &str| {
-        let text = format!("`{shown}` must be {expected}, not {}", visible(&value.to_string(), 60));
-        found.push(Diagnostic::error(codes::WRONG_VALUE, text).at(shown.clone()));
+        let text = format!("`{display_path}` must be {expected}, not {}", visible(&value.to_string(), 60));
+        found.push(Diagnostic::error(codes::WRONG_VALUE, text).at(display_path.clone()));
     };
     if value.as_str().is_some_and(|text| text.contains("${")) {
         return;

@@ -48,10 +48,10 @@ struct World {
 impl World {
     async fn new(records: &[Value]) -> Self {
         let phases: Arc<Mutex<Vec<String>>> = Arc::default();
-        let seen = Arc::clone(&phases);
+        let recorded = Arc::clone(&phases);
         let progress = Progress::new(move |event| {
             if let Event::PhaseStarted { phase, .. } = event {
-                seen.lock().unwrap().push(phase);
+                recorded.lock().unwrap().push(phase);
             }
         });
         let store = honey_fakes::World::default().store.clone();

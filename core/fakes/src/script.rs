@@ -91,7 +91,7 @@ struct Line {
     object: String,
     nth: usize,
     always: bool,
-    seen: usize,
+    matched: usize,
     effect: Effect,
 }
 
@@ -173,7 +173,7 @@ impl Script {
     /// Lines that no call ever came to: a test that has one does not test what it says.
     pub fn unused(&self) -> Vec<String> {
         let lines = lock(&self.0.lines);
-        let unused = lines.iter().filter(|line| line.seen < line.nth);
+        let unused = lines.iter().filter(|line| line.matched < line.nth);
         unused
             .map(|line| format!("{}: {} {}, call {}", line.port, line.operation, line.object, line.nth))
             .collect()
@@ -217,8 +217,8 @@ impl Script {
     fn due(&self, moment: Moment, call: &Call) -> Vec<Effect> {
         let mut due = Vec::new();
         for line in lock(&self.0.lines).iter_mut().filter(|line| line.concerns(moment, call)) {
-            line.seen += 1;
-            if line.seen == line.nth || (line.always && line.seen > line.nth) {
+            line.matched += 1;
+            if line.matched == line.nth || (line.always && line.matched > line.nth) {
                 due.push(line.effect.clone());
             }
         }
@@ -271,7 +271,7 @@ impl Cue<'_> {
 
     fn add(self, effect: Effect) {
         let Self { script, moment, port, operation, object, nth, always } = self;
-        lock(&script.0.lines).push(Line { moment, port, operation, object, nth, always, seen: 0, effect });
+        lock(&script.0.lines).push(Line { moment, port, operation, object, nth, always, matched: 0, effect });
     }
 }
 

@@ -424,7 +424,7 @@ pub(crate) async fn know_singletons(session: &Session, objects: impl IntoIterato
     let singletons = objects.into_iter().filter(|one| one.singleton);
     let names: BTreeSet<ObjectName> = singletons.filter_map(|one| name_of(&one.object)).collect();
     if !names.is_empty() && session.singletons.set(names).is_ok() {
-        session.heard.lock().await.retain(|_, (_, answer)| !matches!(answer, Answer::Said { .. }));
+        session.heard.lock().await.retain(|_, (_, answer)| !matches!(answer, Answer::Reported { .. }));
     }
 }
 

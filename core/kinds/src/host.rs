@@ -395,8 +395,8 @@ mod tests {
         let target = desired.machine.target(&desired.ssh).unwrap();
         for (jail, guards) in [(jail_of(22), json!([])), (jail_of(2222), json!(["fail2ban"]))] {
             facts.files.insert(JAIL_PATH.to_owned(), Digest::of_bytes(jail.as_bytes()).to_string());
-            let seen = found(&target, &raw, &desired, &facts, BTreeMap::new());
-            assert_eq!(seen.attributes["services"], guards);
+            let observed = found(&target, &raw, &desired, &facts, BTreeMap::new());
+            assert_eq!(observed.attributes["services"], guards);
         }
     }
 

@@ -168,7 +168,7 @@ impl KubeSecret {
     /// The desired data where the cluster holds the same bytes; a keyed digest where it does not.
     async fn compare(&self, desired: &spec::KubeSecret, live: Option<&Value>) -> Result<Value, Fault> {
         let key = self.0.secrets.fingerprint_key().await?;
-        let mut seen = Map::new();
+        let mut observed = Map::new();
         for (name, encoded) in live.and_then(Value::as_object).into_iter().flatten() {
             if !is_compared(desired, name) {
                 continue;
@@ -182,9 +182,9 @@ impl KubeSecret {
             };
             let same = wanted.is_some_and(|wanted| wanted.fingerprint(&key) == held);
             let value = template.filter(|_| same).cloned().unwrap_or_else(|| json!(held));
-            seen.insert(name.clone(), value);
+            observed.insert(name.clone(), value);
         }
-        Ok(Value::Object(seen))
+        Ok(Value::Object(observed))
     }
 }
 

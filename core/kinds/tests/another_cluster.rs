@@ -38,7 +38,7 @@ async fn deleted(recorded: &str) -> (Ownership, usize) {
     let context = context(&["north", SERVER, "node-1"]);
     let driver = HoneyDriver::new(&world.ports());
     let target = Target { kind: SERVER, id: Some(HOST), desired: Some(&server), recorded: None };
-    let seen = driver.read(&context, target).await.unwrap().unwrap();
+    let observed = driver.read(&context, target).await.unwrap().unwrap();
     let request = ApplyRequest {
         kind: SERVER,
         action: ApplyAction::Delete,
@@ -48,7 +48,7 @@ async fn deleted(recorded: &str) -> (Ownership, usize) {
         resume: None,
     };
     driver.apply(&context, request).await.unwrap();
-    (seen.ownership, host.steps().len())
+    (observed.ownership, host.steps().len())
 }
 
 #[tokio::test]

@@ -29,7 +29,7 @@ async fn replicas(autoscaled: bool) -> (Value, Value) {
     let driver = HoneyDriver::new(&shop.world.ports());
     let context = context(&["north", "kube", "shop", "Deployment", "web"]);
     let target = Target { kind: KUBE_OBJECT, id: Some("applied"), desired: Some(&desired), recorded: None };
-    let seen = driver.read(&context, target).await.unwrap().unwrap().attributes;
+    let observed = driver.read(&context, target).await.unwrap().unwrap().attributes;
     let request = ApplyRequest {
         kind: KUBE_OBJECT,
         action: ApplyAction::Update,
@@ -40,7 +40,7 @@ async fn replicas(autoscaled: bool) -> (Value, Value) {
     };
     driver.apply(&context, request).await.unwrap();
     let live = north.object(&named("Deployment", "web")).unwrap();
-    (seen["object"]["spec"]["replicas"].clone(), live["spec"]["replicas"].clone())
+    (observed["object"]["spec"]["replicas"].clone(), live["spec"]["replicas"].clone())
 }
 
 #[tokio::test(start_paused = true)]
@@ -81,8 +81,9 @@ async fn beside_a_number(kind: &str, is_honeys: bool, is_wanted: bool) -> Value 
         "autoscaled": is_wanted });
     let target = Target { kind: KUBE_OBJECT, id: Some("applied"), desired: Some(&desired), recorded: None };
     let driver = HoneyDriver::new(&shop.world.ports());
-    let seen = driver.read(&context(&["north", "kube", "shop", kind, "web"]), target).await.unwrap().unwrap();
-    seen.attributes["object"]["spec"]["replicas"].clone()
+    let observed =
+        driver.read(&context(&["north", "kube", "shop", kind, "web"]), target).await.unwrap().unwrap();
+    observed.attributes["object"]["spec"]["replicas"].clone()
 }
 
 /// `Rollout` stands for the kinds of operators that have a number of replicas.

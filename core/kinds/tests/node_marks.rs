@@ -35,9 +35,9 @@ async fn left(kind: &str, field: &str, recorded: Value, wanted: Option<Value>) -
     let desired = Some(wanted.as_ref().unwrap_or(&recorded));
     let driver = HoneyDriver::new(&shop.world.ports());
     let target = Target { kind, id: Some(NODE), desired, recorded: Some(&recorded) };
-    let seen = driver.read(&context, target).await.unwrap().unwrap().attributes;
+    let observed = driver.read(&context, target).await.unwrap().unwrap().attributes;
     let action = if wanted.is_some() { ApplyAction::Update } else { ApplyAction::Delete };
-    let (prior, desired) = (Some(&seen), wanted.as_ref());
+    let (prior, desired) = (Some(&observed), wanted.as_ref());
     let request = ApplyRequest { kind, action, id: Some(NODE), prior, desired, resume: None };
     driver.apply(&context, request).await.unwrap();
     north.object(&node).unwrap()

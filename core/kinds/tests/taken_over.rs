@@ -29,13 +29,13 @@ async fn pods_stay_until_what_they_use_changes() {
         let desired = json!({ "kubeconfig": kubeconfig_secret("north"), "object": web, "instance": "north",
             "uses": { "ConfigMap/settings": { "LEVEL": level } } });
         let target = Target { kind: KUBE_OBJECT, id: Some("web"), desired: Some(&desired), recorded: None };
-        let seen = driver.read(&context, target).await.unwrap().unwrap().attributes;
-        let (prior, wanted) = (Some(&seen), Some(&desired));
+        let observed = driver.read(&context, target).await.unwrap().unwrap().attributes;
+        let (prior, wanted) = (Some(&observed), Some(&desired));
         let request =
             ApplyRequest { kind: KUBE_OBJECT, action, id: None, prior, desired: wanted, resume: None };
         driver.apply(&context, request).await.unwrap();
         let live = north.object(&named("Deployment", "web")).unwrap();
-        let is_same = ["object", "uses"].iter().all(|field| seen[*field] == desired[*field]);
+        let is_same = ["object", "uses"].iter().all(|field| observed[*field] == desired[*field]);
         (!is_same, live["spec"]["template"].clone())
     };
     north.put(&web);

@@ -54,20 +54,20 @@ impl<'a> PodIdentity<'a> {
 
 /// Asks once; what budgets say is an answer, not a failure.
 pub(crate) async fn evict(access: &Access, context: &CallContext, pod: &Value) -> Result<Eviction, Fault> {
-    let seen = PodIdentity::of(pod)?;
+    let observed = PodIdentity::of(pod)?;
     let body = json!({
         "apiVersion": "policy/v1", "kind": "Eviction",
-        "metadata": {"name": seen.name, "namespace": seen.namespace},
-        "deleteOptions": {"preconditions": {"uid": seen.uid}},
+        "metadata": {"name": observed.name, "namespace": observed.namespace},
+        "deleteOptions": {"preconditions": {"uid": observed.uid}},
     });
-    let path = format!("{}/eviction", seen.path());
-    let what = format!("cannot evict {}", seen.display_name());
+    let path = format!("{}/eviction", observed.path());
+    let what = format!("cannot evict {}", observed.display_name());
     let mut call = Call::send(what, Method::POST, &path, "application/json", &body);
     call.again_after_429 = false;
     match access.json(context, &call).await {
         Ok(_) => Ok(Eviction::Begun),
         Err(refusal) if has_several_budgets(&refusal) => {
-            let text = format!("{} stays: several disruption budgets cover it", seen.display_name());
+            let text = format!("{} stays: several disruption budgets cover it", observed.display_name());
             Err(Fault::new(FaultClass::Conflict, codes::PODS_STAY_ON_NODE, text).with_help(
                 "Kubernetes evicts no such pod: leave it one budget (`honey kubectl get pdb -A`), and run this again",
             ))
@@ -114,10 +114,10 @@ pub(crate) async fn forget(access: &Access, context: &CallContext, pod: &Value) 
 
 /// Says of this pod, and of no other one of its name, that its containers have ended.
 async fn mark_ended(access: &Access, context: &CallContext, pod: &Value) -> Result<(), Fault> {
-    let seen = PodIdentity::of(pod)?;
-    let patch = json!({"metadata": {"uid": seen.uid, "annotations": {(ENDED): "true"}}});
-    let path = seen.path();
-    let what = format!("cannot mark {} as ended", seen.display_name());
+    let observed = PodIdentity::of(pod)?;
+    let patch = json!({"metadata": {"uid": observed.uid, "annotations": {(ENDED): "true"}}});
+    let path = observed.path();
+    let what = format!("cannot mark {} as ended", observed.display_name());
     let call = Call::send(what, Method::PATCH, &path, "application/merge-patch+json", &patch);
     match access.json(context, &call).await {
         Err(refusal) if !matches!(refusal.status(), Some(404 | 409)) => Err(refusal.fault),
@@ -133,14 +133,14 @@ pub(crate) async fn delete(
     pod: &Value,
     grace_seconds: Option<u32>,
 ) -> Result<(), Fault> {
-    let seen = PodIdentity::of(pod)?;
+    let observed = PodIdentity::of(pod)?;
     let mut options =
-        json!({"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": seen.uid}});
+        json!({"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": observed.uid}});
     if let Some(seconds) = grace_seconds {
         options["gracePeriodSeconds"] = json!(seconds);
     }
-    let path = seen.path();
-    let what = format!("cannot remove {}", seen.display_name());
+    let path = observed.path();
+    let what = format!("cannot remove {}", observed.display_name());
     let call = Call::send(what, Method::DELETE, &path, "application/json", &options);
     match access.json(context, &call).await {
         Ok(_) => Ok(()),

@@ -66,11 +66,11 @@ const DISK_FULL_HELP: &str = "`honey ssh NODE -- df -h` shows which disk is full
                               stays done";
 
 /// How much of a remote text is shown.
-const SHOWN: usize = 600;
+const MAX_MESSAGE_LENGTH: usize = 600;
 
 /// A remote text, bounded and escaped.
 pub(crate) fn printable(text: &str) -> String {
-    visible(text, SHOWN)
+    visible(text, MAX_MESSAGE_LENGTH)
 }
 
 /// What kube reported, as a fault. `what` is the sentence's start: `cannot apply Deployment honeydue/api`.
@@ -178,7 +178,7 @@ fn is_guarded(message: &str) -> bool {
 /// apiextensions-apiserver/pkg/apiserver/conversion).
 fn passed_on(what: &str, status: &Status) -> Option<Fault> {
     // A refusal may quote the object.
-    let says = |words: &str| status.code >= 500 && status.message.contains(words);
+    let says = |needle: &str| status.code >= 500 && status.message.contains(needle);
     let fault = if says("database space exceeded") {
         Fault::new(FaultClass::Quota, ETCD_FULL, format!("{what}: etcd is full and takes no more writes"))
             .with_help(
@@ -228,8 +228,8 @@ pub(crate) enum Cause {
 
 impl Cause {
     /// By what a cluster says, before that is masked: a secret may be any of its words.
-    pub(crate) fn of(said: &str) -> Self {
-        if DISK_FULL.iter().any(|words| said.contains(words)) { Self::DiskFull } else { Self::Other }
+    pub(crate) fn of(message: &str) -> Self {
+        if DISK_FULL.iter().any(|needle| message.contains(needle)) { Self::DiskFull } else { Self::Other }
     }
 
     /// This one where it is known, else the other.

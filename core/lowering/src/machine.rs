@@ -81,8 +81,8 @@ impl Lowering<'_> {
     /// else's choice.
     pub(super) fn login_key(&self, node: &Node) -> Option<LoginKey> {
         let has_keys = (self.input.has_kind)(&self.instance.plugin, SSH_KEY);
-        let mut words = self.input.ssh_public_key.filter(|_| has_keys)?.split_whitespace();
-        let key = format!("{} {}", words.next()?, words.next()?);
+        let mut fields = self.input.ssh_public_key.filter(|_| has_keys)?.split_whitespace();
+        let key = format!("{} {}", fields.next()?, fields.next()?);
         let was_there = self.input.machines_stay || (self.input.names_existing)(&node.written);
         Some(LoginKey { key, made: !was_there })
     }

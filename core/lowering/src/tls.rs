@@ -85,11 +85,11 @@ impl Lowering<'_> {
     pub(super) fn served_certificate_for(&self, stack: &Stack, object: &Value) -> Option<Address> {
         let tls = self.input.config.tls.as_ref().filter(|tls| tls.edge_certificate)?;
         let is_it = |one: &Value| one["secretName"] == tls.secret.as_str();
-        let shown = &object["spec"]["tls"];
-        let is_shown = is_it(shown) || shown.as_array().is_some_and(|all| all.iter().any(is_it));
+        let served = &object["spec"]["tls"];
+        let is_served = is_it(served) || served.as_array().is_some_and(|all| all.iter().any(is_it));
         let is_beside = object["metadata"]["namespace"] == stack.namespace.as_str();
         let address = Address::new_object(self.input.instance, &stack.namespace, "Secret", &tls.secret).ok();
-        address.filter(|_| is_shown && is_beside)
+        address.filter(|_| is_served && is_beside)
     }
 
     /// That the servers show it, once all of the stack is there.

@@ -59,7 +59,7 @@ fn desired_while(
 }
 
 /// One field a line.
-fn shown(one: &Resource) -> String {
+fn render(one: &Resource) -> String {
     let mut text = format!("{} ({})\n", one.address, one.kind);
     for (field, value) in one.desired.as_object().unwrap() {
         writeln!(text, "  {field}: {value}").unwrap();
@@ -122,7 +122,7 @@ fn read(one: &Resource) -> Value {
 #[test]
 fn the_desired_state_is_written_as_users_have_it() {
     for (file, instance) in CONFIGURATIONS {
-        insta::assert_snapshot!(instance, desired(file, instance).iter().map(shown).collect::<String>());
+        insta::assert_snapshot!(instance, desired(file, instance).iter().map(render).collect::<String>());
     }
 }
 

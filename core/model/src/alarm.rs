@@ -55,7 +55,8 @@ pub enum Alarm {
         instance: String,
     },
     /// Machines are recorded, and no cluster was ever made of them.
-    HalfBuilt {
+    #[serde(rename = "half-built")]
+    Incomplete {
         /// The instance.
         instance: String,
         /// Recorded machines.

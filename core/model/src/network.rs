@@ -40,8 +40,8 @@ pub fn network(text: &str) -> Result<String, NotANetwork> {
         Some(_) => return Err(NotANetwork::Text),
     };
     let inside = masked(address, length);
-    let shown = if length == whole { inside.to_string() } else { format!("{inside}/{length}") };
-    if inside == address { Ok(shown) } else { Err(NotANetwork::Inside(format!("{inside}/{length}"))) }
+    let notation = if length == whole { inside.to_string() } else { format!("{inside}/{length}") };
+    if inside == address { Ok(notation) } else { Err(NotANetwork::Inside(format!("{inside}/{length}"))) }
 }
 
 /// The network of this length that an address is in.

@@ -310,8 +310,8 @@ mod tests {
 
     #[test]
     fn amounts_are_exact_to_the_cent() {
-        let shown = [3_790_000, 4_295_000, 4_294_999, 16_400_000, 0].map(|micros| price(micros).amount());
-        assert_eq!(shown, ["3.79 EUR", "4.30 EUR", "4.29 EUR", "16.40 EUR", "0.00 EUR"]);
+        let formatted = [3_790_000, 4_295_000, 4_294_999, 16_400_000, 0].map(|micros| price(micros).amount());
+        assert_eq!(formatted, ["3.79 EUR", "4.30 EUR", "4.29 EUR", "16.40 EUR", "0.00 EUR"]);
         assert_eq!(price(3_333_333).times(3).to_string(), "10.00 EUR per month");
     }
 

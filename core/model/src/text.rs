@@ -7,19 +7,19 @@ use percent_encoding::{
 /// Replaces control characters and terminal escapes by visible escapes and
 /// cuts at `limit` characters, saying so.
 pub fn visible(text: &str, limit: usize) -> String {
-    let mut shown = String::with_capacity(text.len().min(limit) + 16);
+    let mut escaped = String::with_capacity(text.len().min(limit) + 16);
     for (count, c) in text.chars().enumerate() {
         if count == limit {
-            shown.push_str("… (cut)");
+            escaped.push_str("… (cut)");
             break;
         }
         match c {
-            '\n' | '\t' => shown.push(' '),
-            c if is_unsafe(c) => shown.extend(c.escape_unicode()),
-            c => shown.push(c),
+            '\n' | '\t' => escaped.push(' '),
+            c if is_unsafe(c) => escaped.extend(c.escape_unicode()),
+            c => escaped.push(c),
         }
     }
-    shown
+    escaped
 }
 
 /// Whether a character does something to a terminal beyond standing there.
@@ -45,10 +45,10 @@ pub fn from_percent(bytes: &[u8]) -> PercentDecode<'_> {
 
 /// `a, b and 3 more`: the first names of many.
 pub fn listed(names: &[impl AsRef<str>], most: usize) -> String {
-    let shown: Vec<&str> = names.iter().take(most).map(AsRef::as_ref).collect();
-    match names.len() - shown.len() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
+    let first: Vec<&str> = names.iter().take(most).map(AsRef::as_ref).collect();
+    match names.len() - first.len() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
     }
 }
 

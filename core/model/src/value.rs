@@ -184,9 +184,9 @@ mod tests {
         assert_eq!(resolved.value, json!({"a": "127.0.0.1", "b": [null]}));
         assert_eq!(resolved.unknown.len(), 1);
         assert_eq!(resolved.unknown[0].0, "/b/0");
-        let mut seen = Vec::new();
-        visit_references(&wanted, &mut |found| seen.push(found.address));
-        assert_eq!(seen, vec![node, other]);
+        let mut visited = Vec::new();
+        visit_references(&wanted, &mut |found| visited.push(found.address));
+        assert_eq!(visited, vec![node, other]);
     }
 
     #[test]

@@ -156,9 +156,9 @@ fn found_decision(
     }
 }
 
-/// What a run that was abandoned had changed is recorded as it was before, so it is seen through also where nothing differs any
+/// What a run that was abandoned had changed is recorded as it was before, so it is updated also where nothing differs any
 /// more.
-pub(crate) fn seen_through(node: &Node<'_>, decision: Decision, state: &State) -> Decision {
+pub(crate) fn complete_abandoned(node: &Node<'_>, decision: Decision, state: &State) -> Decision {
     match decision {
         Decision::Keep if node.record.is_some() && state.begun.contains_key(node.address) => {
             Decision::act(Action::Update, Reason::Begun)

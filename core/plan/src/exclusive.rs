@@ -13,13 +13,13 @@ use crate::{
 
 /// Refuses resources of a kind with the same value in an exclusive field.
 pub(crate) fn check(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
-    let mut seen = HashMap::new();
+    let mut key_owners = HashMap::new();
     for node in &table.nodes {
         let (Some(wanted), Some(schema)) = (node.wanted, node.schema) else { continue };
         for (name, _) in schema.fields.iter().filter(|(_, field)| field.exclusive) {
             let Some(value) = wanted.desired.get(name).filter(|value| !value.is_null()) else { continue };
             let key = (node.driver(), node.kind(), name, value.to_string());
-            let Some(first) = seen.insert(key, node.address) else { continue };
+            let Some(first) = key_owners.insert(key, node.address) else { continue };
             let text =
                 format!("{first} and {} have the same `{name}`, which only one can have", node.address);
             let help = "give each its own, or none; what single machines get stands under `machines` and `agents` of the instance";

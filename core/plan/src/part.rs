@@ -33,7 +33,7 @@ impl Part {
     ) -> Self {
         let named = |address: &&Address| selection.selects(address) || also.contains(*address);
         let mut open: BTreeSet<Address> = desired.resources.keys().filter(named).cloned().collect();
-        let mut seen: BTreeSet<&Address> = BTreeSet::new();
+        let mut visited: BTreeSet<&Address> = BTreeSet::new();
         let mut waiting: Vec<&Resource> =
             open.iter().filter_map(|address| desired.resources.get(address)).collect();
         // What was applied and only has to come earlier is not looked into, unless it stands for others.
@@ -42,7 +42,7 @@ impl Part {
             let made_from = refers(resource);
             for needed in resource.dependencies().iter().chain(&made_from) {
                 let Some((address, next)) = desired.resources.get_key_value(needed) else { continue };
-                let may_lack = seen.insert(address)
+                let may_lack = visited.insert(address)
                     && (next.lifecycle.gathers || !state.resources.contains_key(address));
                 let is_read = made_from.contains(address) && read.insert(address);
                 if may_lack || is_read {
@@ -50,7 +50,7 @@ impl Part {
                 }
             }
         }
-        let missing = seen.into_iter().filter(|address| !state.resources.contains_key(*address));
+        let missing = visited.into_iter().filter(|address| !state.resources.contains_key(*address));
         open.extend(missing.cloned().collect::<Vec<_>>());
         let mut observed = open.clone();
         for resource in open.iter().filter_map(|address| desired.resources.get(address)) {
@@ -88,12 +88,12 @@ impl Part {
     /// For each resource of the part what it waits for, also through resources outside of it.
     pub(crate) fn through<'a>(&self, desired: &'a Desired, resource: &'a Resource) -> BTreeSet<&'a Address> {
         let mut found = BTreeSet::new();
-        let mut seen = BTreeSet::new();
+        let mut visited = BTreeSet::new();
         let mut waiting = vec![resource];
         while let Some(next) = waiting.pop() {
             for needed in next.dependencies() {
                 let Some((address, needed)) = desired.resources.get_key_value(&needed) else { continue };
-                if !seen.insert(address) {
+                if !visited.insert(address) {
                     continue;
                 }
                 if self.has(address) {

@@ -60,12 +60,12 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Diagnostic>> {
 /// Two addresses must not be the same object at a vendor: each would undo what
 /// is done for the other.
 fn one_object_each(table: &Table<'_>, found: &mut Vec<Diagnostic>) {
-    let mut seen = HashMap::new();
+    let mut owners = HashMap::new();
     for node in table.nodes.iter().filter(|node| node.wanted.is_some()) {
         let Some(Observation::Found(object)) = node.observation else { continue };
         let names = node.wanted.and_then(|wanted| node.schema?.existing(&wanted.desired));
         let key = (node.driver(), node.kind(), object.id.as_str());
-        let Some((first, named)) = seen.insert(key, (node.address, names)) else { continue };
+        let Some((first, named)) = owners.insert(key, (node.address, names)) else { continue };
         let text = format!("{first} and {} are both the {} {}", node.address, node.kind(), object.id);
         // Where each one has another name, one of them has moved to the place of one that is gone.
         let help = if named == names {
@@ -125,7 +125,7 @@ fn decide_apply<'a>(
         };
         match decision {
             Ok(decision) => {
-                let decision = decide::seen_through(node, decision, input.state);
+                let decision = decide::complete_abandoned(node, decision, input.state);
                 let decision = decide::until_reissued(node, decision, &secrets);
                 let decision = decide::anew(node, decision, &input.options.replace);
                 if matches!(decision.action(), Some(Action::Create | Action::Replace)) {
@@ -354,7 +354,9 @@ fn assemble(
         }
     }
     let observed = input.observed.resources.iter();
-    let world = observed.map(|(address, seen)| (address.clone(), crate::stale::fingerprint(seen))).collect();
+    let world = observed
+        .map(|(address, observation)| (address.clone(), crate::stale::fingerprint(observation)))
+        .collect();
     Plan {
         version: PLAN_VERSION,
         honey: input.options.honey_version.clone(),

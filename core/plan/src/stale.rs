@@ -56,8 +56,8 @@ pub enum Movement {
 }
 
 /// The fingerprint of one answer of the world.
-pub fn fingerprint(seen: &Observation) -> String {
-    match seen {
+pub fn fingerprint(observed: &Observation) -> String {
+    match observed {
         Observation::Absent => ABSENT.to_owned(),
         Observation::Deferred(_) => DEFERRED.to_owned(),
         Observation::Failed(_) => "failed".to_owned(),

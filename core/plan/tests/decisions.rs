@@ -144,8 +144,8 @@ fn what_a_run_that_was_abandoned_had_changed_is_seen_through() {
 
 #[test]
 fn what_only_one_can_have_is_given_to_one() {
-    let planned = |seats: [Value; 2]| {
-        let [a, b] = seats.map(|seat| json!({"seat": seat}));
+    let planned = |slots: [Value; 2]| {
+        let [a, b] = slots.map(|slot| json!({"seat": slot}));
         plan(&desired([resource("w/a", a), resource("w/b", b)]), &World::default(), &State::empty("l"))
     };
     assert_eq!(codes(planned([json!("61"), json!("61")])), ["HNY0217"]);

@@ -70,13 +70,13 @@ fn listing(plan: &Plan) -> String {
 fn a_cluster_over_the_empty_world() {
     let (desired, state) = (cluster(), State::empty("l"));
     let mut observed = World::default().observe(&desired, &state);
-    for (address, seen) in &mut observed.resources {
+    for (address, observation) in &mut observed.resources {
         if address.as_str().contains("/host/") {
             let machine = address.as_str().replace("/host/", "/machine/");
-            *seen = Observation::Deferred(vec![support::address(&machine)]);
+            *observation = Observation::Deferred(vec![support::address(&machine)]);
         }
         if address.as_str().contains("/kube/") {
-            *seen = Observation::Deferred(vec![support::address("hetzner/kubeconfig")]);
+            *observation = Observation::Deferred(vec![support::address("hetzner/kubeconfig")]);
         }
     }
     let plan = plan_with(&desired, &observed, &state, options(Purpose::Apply)).unwrap();

@@ -29,8 +29,8 @@ fn plan_only(
     loop {
         let part = Part::of(&selection, wanted, state, &also, &refers);
         let all = world.observe(wanted, state).resources;
-        let seen = all.into_iter().filter(|(address, _)| part.has(address) || selection.selects(address));
-        let observed = Observed { resources: seen.collect() };
+        let selected = all.into_iter().filter(|(address, _)| part.has(address) || selection.selects(address));
+        let observed = Observed { resources: selected.collect() };
         let mut options = options(Purpose::Apply);
         options.only = Some(part.clone());
         let plan = plan_with(wanted, &observed, state, options)?;

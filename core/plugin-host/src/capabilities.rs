@@ -218,8 +218,8 @@ impl Capabilities for Plugin {
         let answer = ask!(self, context, edge_ranges, "edge-ranges", |guest, store, operation| guest
             .call_edge_ranges(store, operation));
         let ranges = self.checked(answer)?;
-        let shown = |all: Vec<String>| all.iter().map(|one| visible(one, 64)).collect();
-        Ok(EdgeRanges { ipv4: shown(ranges.ipv4), ipv6: shown(ranges.ipv6) })
+        let escape_all = |all: Vec<String>| all.iter().map(|one| visible(one, 64)).collect();
+        Ok(EdgeRanges { ipv4: escape_all(ranges.ipv4), ipv6: escape_all(ranges.ipv6) })
     }
 
     async fn resolve_image(&self, context: &CallContext, reference: &str) -> Result<ResolvedImage, Fault> {
@@ -233,12 +233,12 @@ impl Capabilities for Plugin {
                 "an image digest that is not `sha256:` and 64 hex digits",
             ));
         }
-        let shown = |all: Vec<String>| all.iter().map(|one| visible(one, 300)).collect();
+        let escape_all = |all: Vec<String>| all.iter().map(|one| visible(one, 300)).collect();
         Ok(ResolvedImage {
             digest: resolved.digest,
             media_type: visible(&resolved.media_type, 200),
-            platforms: shown(resolved.platforms),
-            warnings: shown(resolved.warnings),
+            platforms: escape_all(resolved.platforms),
+            warnings: escape_all(resolved.warnings),
         })
     }
 

@@ -18,7 +18,7 @@ const MOST: usize = 16 << 20;
 pub(crate) struct Cache {
     pub(crate) kept: HashMap<String, Vec<u8>>,
     /// Keys of what was seen at the vendor.
-    pub(crate) seen: HashSet<String>,
+    pub(crate) observed: HashSet<String>,
     /// How often that was forgotten: a call that began before keeps nothing of it.
     pub(crate) age: u64,
     pub(crate) expected: HashMap<String, Arc<Notify>>,
@@ -37,7 +37,7 @@ impl Cache {
     /// What was seen at the vendor may not be so any more.
     pub(crate) fn forget_observed(&mut self) {
         self.age += 1;
-        for key in self.seen.drain() {
+        for key in self.observed.drain() {
             self.kept.remove(&key);
         }
     }
@@ -93,7 +93,7 @@ mod tests {
 
     fn share(cache: &mut Cache, key: &str) {
         cache.keep(key, vec![1]);
-        cache.seen.insert(key.to_owned());
+        cache.observed.insert(key.to_owned());
     }
 
     #[test]

@@ -31,23 +31,23 @@ impl ImageCommand {
 }
 
 /// Kubernetes fills in variables, `$(NAME)`, in what a container says and not in what its image does.
-fn literal(words: &[String]) -> Vec<String> {
-    words.iter().map(|word| word.replace('$', "$$")).collect()
+fn literal(args: &[String]) -> Vec<String> {
+    args.iter().map(|word| word.replace('$', "$$")).collect()
 }
 
 /// Has an object remember what these images run, and that of no others. Without any it stays as it is.
-pub(crate) fn remember(object: &mut Value, told: Vec<(String, ImageCommand)>) {
+pub(crate) fn remember(object: &mut Value, commands: Vec<(String, ImageCommand)>) {
     let entry = |(image, one): (String, ImageCommand)| Some((key(&image)?, json!([one.entrypoint, one.cmd])));
-    let told: Map<String, Value> = told.into_iter().filter_map(entry).collect();
-    if !told.is_empty() {
-        object["metadata"]["annotations"][COMMANDS] = json!(Value::Object(told).to_string());
+    let commands: Map<String, Value> = commands.into_iter().filter_map(entry).collect();
+    if !commands.is_empty() {
+        object["metadata"]["annotations"][COMMANDS] = json!(Value::Object(commands).to_string());
     }
 }
 
 /// What an image runs, where an object has that from its registry.
 pub fn remembered(object: &Value, image: &str) -> Option<ImageCommand> {
-    let told: Value = serde_json::from_str(object["metadata"]["annotations"][COMMANDS].as_str()?).ok()?;
-    let (entrypoint, cmd) = serde_json::from_value(told.get(key(image)?)?.clone()).ok()?;
+    let commands: Value = serde_json::from_str(object["metadata"]["annotations"][COMMANDS].as_str()?).ok()?;
+    let (entrypoint, cmd) = serde_json::from_value(commands.get(key(image)?)?.clone()).ok()?;
     Some(ImageCommand { entrypoint, cmd })
 }
 

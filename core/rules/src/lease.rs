@@ -68,8 +68,8 @@ pub(crate) fn wrap(
     terms: &Terms,
     of_image: impl Fn(&str) -> Result<ImageCommand, String>,
 ) -> Result<(), String> {
-    let tell = |image: String| of_image(&image).ok().map(|told| (image, told));
-    let told: Vec<_> = images_to_ask(object).into_iter().filter_map(tell).collect();
+    let tell = |image: String| of_image(&image).ok().map(|command| (image, command));
+    let image_commands: Vec<_> = images_to_ask(object).into_iter().filter_map(tell).collect();
     let Some(pod) = pod_mut(object) else { return Err("it makes no pods".to_owned()) };
     if pod["shareProcessNamespace"] == true || pod["hostPID"] == true {
         return Err("its containers share processes, so that none ends with its command".to_owned());
@@ -100,7 +100,7 @@ pub(crate) fn wrap(
         let program = json!({ "name": NAME, "defaultMode": MODE });
         put_first(&mut pod["volumes"], json!({ "name": NAME, "configMap": program }));
     }
-    remember(object, told);
+    remember(object, image_commands);
     Ok(())
 }
 
@@ -110,7 +110,7 @@ struct Written {
     /// The image that it has now.
     image: String,
     /// What that one runs, unless it is another image than before.
-    told: Option<ImageCommand>,
+    image_command: Option<ImageCommand>,
     args: Vec<String>,
 }
 
@@ -120,18 +120,27 @@ fn written(object: &Value, before: &Value) -> Vec<Written> {
         let now = lasting(pod(object)?).find(|now| now["name"] == then["name"])?;
         let (old, new) = (then["image"].as_str()?, now["image"].as_str()?);
         // With `args` beside it, the command is the container's own.
-        let told = remembered(before, old).filter(|_| then["args"].is_null())?;
+        let image_command = remembered(before, old).filter(|_| then["args"].is_null())?;
         let command = terms_of(then).map(|(_, command)| command).or_else(|| own_command(then))?;
-        let args = told.args_in(&command)?;
-        let told = (meant(old) == meant(new)).then_some(told);
-        Some(Written { container: then["name"].as_str()?.to_owned(), image: new.to_owned(), told, args })
+        let args = image_command.args_in(&command)?;
+        let image_command = (meant(old) == meant(new)).then_some(image_command);
+        Some(Written {
+            container: then["name"].as_str()?.to_owned(),
+            image: new.to_owned(),
+            image_command,
+            args,
+        })
     };
     pod(before).into_iter().flat_map(lasting).filter_map(one).collect()
 }
 
 /// Images that have come in the place of those whose command an object had `before`.
 pub fn exchanged_images(object: &Value, before: &Value) -> Vec<String> {
-    written(object, before).into_iter().filter(|one| one.told.is_none()).map(|one| one.image).collect()
+    written(object, before)
+        .into_iter()
+        .filter(|one| one.image_command.is_none())
+        .map(|one| one.image)
+        .collect()
 }
 
 /// Has containers that ran what their image of `before` does run what their image of now does, with the same `args` and on
@@ -145,10 +154,10 @@ pub fn follow_images(
     of_image: impl Fn(&str) -> Result<ImageCommand, String>,
 ) -> Result<(), String> {
     let mut all = Vec::new();
-    for Written { container: called, image, told, args } in written(object, before) {
+    for Written { container: called, image, image_command, args } in written(object, before) {
         let lacks = |why: &str| format!("its container `{called}` has no `command`: {why}");
-        let told = told.map_or_else(|| of_image(&image), Ok).map_err(|why| lacks(&why))?;
-        let command = told.with(&args);
+        let image_command = image_command.map_or_else(|| of_image(&image), Ok).map_err(|why| lacks(&why))?;
+        let command = image_command.with(&args);
         if command.is_empty() {
             return Err(lacks("its image names none either"));
         }
@@ -159,7 +168,7 @@ pub fn follow_images(
                 None => json!(command),
             };
         }
-        all.push((image, told));
+        all.push((image, image_command));
     }
     remember(object, all);
     Ok(())
@@ -424,11 +433,11 @@ mod tests {
 
     #[test]
     fn a_container_without_a_command_runs_what_its_image_does() {
-        let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect::<Vec<_>>();
+        let strings = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect::<Vec<_>>();
         let held = |container: Value, entrypoint: &[&str], cmd: &[&str]| {
             let mut object = schedule(json!({ "containers": [container] }));
             assert_eq!(images_to_ask(&object), ["r.io/a"]);
-            let image = ImageCommand { entrypoint: words(entrypoint), cmd: words(cmd) };
+            let image = ImageCommand { entrypoint: strings(entrypoint), cmd: strings(cmd) };
             hold(&mut object, "n", 300, |_| Ok(image.clone()))?;
             let pod = object.pointer("/spec/jobTemplate/spec/template/spec").unwrap();
             assert_eq!(pod["containers"][0].get("args"), None, "they are in the command");
@@ -448,7 +457,7 @@ mod tests {
 
     #[test]
     fn what_an_image_ran_goes_with_that_image() {
-        let told = |image: &str| {
+        let command_of_image = |image: &str| {
             let version = image.rsplit(':').next().unwrap();
             Ok(ImageCommand { entrypoint: vec![format!("/v{version}")], cmd: vec![format!("run-{version}")] })
         };
@@ -458,7 +467,7 @@ mod tests {
                 { "name": "with-args", "image": image, "args": ["daily"] },
                 { "name": "own", "image": image, "command": ["/own"] },
             ] }));
-            hold(&mut object, "n", 300, told).unwrap();
+            hold(&mut object, "n", 300, command_of_image).unwrap();
             object
         };
         let (old, new) = ("r.io/a@sha256:1", "r.io/a@sha256:2");
@@ -468,7 +477,7 @@ mod tests {
         assert_eq!(object, before, "nobody is asked about the same image");
         let mut object: Value = serde_json::from_str(&before.to_string().replace(old, new)).unwrap();
         assert!(follow_images(&mut object.clone(), &before, unknown).is_err());
-        follow_images(&mut object, &before, told).unwrap();
+        follow_images(&mut object, &before, command_of_image).unwrap();
         assert_eq!(object, held(new));
     }
 

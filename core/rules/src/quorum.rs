@@ -109,8 +109,8 @@ mod tests {
             (5, 2, false, false, false),
         ] {
             let members = Members { all, others };
-            let seen = (members.decide_without_it(), members.decide_once_it_left(), members.only_pause());
-            assert_eq!(seen, (without_it, left, pause), "{members:?}");
+            let actual = (members.decide_without_it(), members.decide_once_it_left(), members.only_pause());
+            assert_eq!(actual, (without_it, left, pause), "{members:?}");
         }
     }
 }

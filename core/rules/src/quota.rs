@@ -109,11 +109,11 @@ mod tests {
         });
         let starting = [Starting { name: "Deployment/worker".to_owned(), object: &object, count: 2 }];
         let found = refusals(std::slice::from_ref(quota), ranges, &starting);
-        let shown = |Refusal { namespace, quota, counted, silent }| {
+        let describe = |Refusal { namespace, quota, counted, silent }| {
             assert_eq!((namespace.as_str(), quota.as_str()), ("shop", "compute"));
             silent.map_or(counted.clone(), |name| format!("{counted}: {name}"))
         };
-        found.into_iter().map(shown).collect()
+        found.into_iter().map(describe).collect()
     }
 
     #[test]

@@ -38,8 +38,8 @@ fn above_limit(container: &Value) -> Option<String> {
         _ => false,
     };
     let (name, asked) = requests.as_object()?.iter().find(|(name, asked)| is_above(name, asked))?;
-    let shown = |value: &Value| visible(value.to_string().trim_matches('"'), 60);
-    let (asked, limit) = (shown(asked), shown(&limits[name.as_str()]));
+    let display = |value: &Value| visible(value.to_string().trim_matches('"'), 60);
+    let (asked, limit) = (display(asked), display(&limits[name.as_str()]));
     let container = visible(container["name"].as_str().unwrap_or_default(), 60);
     let name = visible(name, 60);
     Some(format!("the container `{container}` asks for {asked} of {name}, more than its limit of {limit}"))

@@ -136,11 +136,13 @@ fn port_names(pod: &Value) -> Option<String> {
     };
     let mut names = ports.map(|port| text(&port["name"])).filter(|name| !name.is_empty());
     let name = names.find(|name| name.len() > LONGEST || !is_name(name))?;
-    let shown = visible(name, 80);
+    let display_name = visible(name, 80);
     Some(match name.len() > LONGEST {
-        true => format!("`{shown}` is too long for the name of a port: {LONGEST} characters are the most"),
+        true => {
+            format!("`{display_name}` is too long for the name of a port: {LONGEST} characters are the most")
+        }
         false => format!(
-            "no port can be called `{shown}`: it has lower-case letters, and maybe digits and single `-`"
+            "no port can be called `{display_name}`: it has lower-case letters, and maybe digits and single `-`"
         ),
     })
 }

@@ -435,9 +435,9 @@ mod tests {
 
     #[test]
     fn a_snapshot_that_needs_an_earlier_token_is_not_tried_for_ever() {
-        let words = "level=fatal msg=\"bootstrap data already found and encrypted with different token\"";
+        let message = "level=fatal msg=\"bootstrap data already found and encrypted with different token\"";
         let help = |tail| step("h", "restoring x", "etcd", "k3s did not restore it", tail).help.unwrap();
-        assert!(help(words).contains("one from after that"), "{}", help(words));
+        assert!(help(message).contains("one from after that"), "{}", help(message));
         assert!(help("context deadline exceeded").contains("the same command goes on"));
     }
 
@@ -462,13 +462,13 @@ mod tests {
         let terminal = unfinished("h", "sudo: sorry, you must have a tty to run sudo", false);
         assert_eq!(terminal.code, "HNY0507");
         assert!(terminal.help.is_some_and(|help| help.contains("!requiretty")));
-        for words in [
+        for message in [
             "sudo: interactive authentication is required",
             "sudo: Ein Passwort ist notwendig",
             "zsh:1: command not found: sudo",
         ] {
-            let fault = unfinished("h", &format!("sudo: unable to resolve host h: ?\n{words}\n"), false);
-            assert!(fault.code == "HNY0507" && fault.message.contains(words), "{fault}");
+            let fault = unfinished("h", &format!("sudo: unable to resolve host h: ?\n{message}\n"), false);
+            assert!(fault.code == "HNY0507" && fault.message.contains(message), "{fault}");
         }
         assert_eq!(unfinished("h", "sudo: unable to resolve host h: ?", false).code, "HNY0517");
         let expired = "WARNING: Your password has expired.\nPassword change required but no TTY available.";

@@ -70,7 +70,7 @@ impl SshHost {
         self.within(context, async {
             let connection = self.connection(context).await?;
             if connection.refuses_forwarding(port).await {
-                return Err(fault::not_handed_on(&self.resolved.shown, port));
+                return Err(fault::not_handed_on(&self.resolved.display_name, port));
             }
             Ok(())
         })
@@ -96,7 +96,7 @@ impl SshHost {
 
     /// How it is called in messages.
     pub(crate) fn display_name(&self) -> &str {
-        &self.resolved.shown
+        &self.resolved.display_name
     }
 
     /// Forgets a connection that turned out to be dead.
@@ -120,9 +120,9 @@ impl SshHost {
     ) -> Result<T, Fault> {
         tokio::select! {
             done = tokio::time::timeout(context.deadline, work) => {
-                done.unwrap_or_else(|_| Err(fault::deadline(&self.resolved.shown, context.deadline.as_secs())))
+                done.unwrap_or_else(|_| Err(fault::deadline(&self.resolved.display_name, context.deadline.as_secs())))
             }
-            () = context.cancel.canceled() => Err(fault::canceled(&self.resolved.shown)),
+            () = context.cancel.canceled() => Err(fault::canceled(&self.resolved.display_name)),
         }
         .map_err(|fault| fault.from_origin(format!("ssh {}", self.resolved.hostname)))
     }
@@ -156,7 +156,7 @@ impl SshHost {
                 }
                 Err(Broken::TooMuch) => {
                     self.drop_connection(&connection).await;
-                    return Err(fault::too_much(&self.resolved.shown));
+                    return Err(fault::too_much(&self.resolved.display_name));
                 }
                 Err(Broken::Dead) => {
                     self.drop_connection(&connection).await;
@@ -166,7 +166,7 @@ impl SshHost {
                 }
             }
         }
-        Err(fault::broken(&self.resolved.shown))
+        Err(fault::broken(&self.resolved.display_name))
     }
 
     /// Like [`Self::script`], for scripts whose answer is all or nothing.
@@ -193,12 +193,12 @@ impl SshHost {
             return Ok(answer);
         }
         let secrets = scrubber(secrets);
-        let (shown, tail) = (&self.resolved.shown, secrets.text(&tail));
+        let (display_name, tail) = (&self.resolved.display_name, secrets.text(&tail));
         Err(match &answer.failed {
             Some((number, word, text)) => {
-                fault::step(shown, &name(*number), word, &secrets.text(text), &tail)
+                fault::step(display_name, &name(*number), word, &secrets.text(text), &tail)
             }
-            None => fault::unfinished(shown, &tail, lost),
+            None => fault::unfinished(display_name, &tail, lost),
         })
     }
 
@@ -206,7 +206,7 @@ impl SshHost {
         Fault::new(
             FaultClass::Malformed,
             fault::MALFORMED,
-            format!("{} answered without {what}", self.resolved.shown),
+            format!("{} answered without {what}", self.resolved.display_name),
         )
     }
 
@@ -358,7 +358,7 @@ impl Host for SshHost {
                     fault::TOO_MUCH,
                     format!(
                         "{path} on {} has {} bytes, more than the {limit} that honey reads",
-                        self.resolved.shown,
+                        self.resolved.display_name,
                         visible(size, 20)
                     ),
                 )),
@@ -431,8 +431,8 @@ impl Host for SshHost {
             let script = script::confirm_firewall();
             let outcome = match execute(&fresh.session, self.command(), &script, ANSWER_LIMIT, |_| {}).await {
                 Ok(outcome) => outcome,
-                Err(Broken::Dead) => return Err(fault::broken(&self.resolved.shown)),
-                Err(Broken::TooMuch) => return Err(fault::too_much(&self.resolved.shown)),
+                Err(Broken::Dead) => return Err(fault::broken(&self.resolved.display_name)),
+                Err(Broken::TooMuch) => return Err(fault::too_much(&self.resolved.display_name)),
             };
             let answer = self.complete(outcome, |_| "the confirmation of firewall rules".to_owned(), &[])?;
             match answer.result("confirmed") {
@@ -445,7 +445,7 @@ impl Host for SshHost {
                     fault::FIREWALL,
                     format!(
                         "nobody confirmed the new firewall rules of {} in time, so the old ones are back",
-                        self.resolved.shown
+                        self.resolved.display_name
                     ),
                 )
                 .with_help("run the same command again; the rules must leave ssh open for this machine")),
@@ -472,8 +472,8 @@ mod tests {
         const FILE: &str = "auth:\n  password: can\"ary\n";
         let secrets = scrubber(&[&Secret::new(FILE), &Secret::new("k9x2\n")]);
         let sent = STANDARD.encode(FILE);
-        for said in [FILE.trim(), sent.as_str(), "password: can\"ary", "password: can\\\"ary", "k9x2"] {
-            assert_eq!(secrets.text(&format!("<{said}>")), "<****>", "{said}");
+        for leaked in [FILE.trim(), sent.as_str(), "password: can\"ary", "password: can\\\"ary", "k9x2"] {
+            assert_eq!(secrets.text(&format!("<{leaked}>")), "<****>", "{leaked}");
         }
         assert_eq!(secrets.text("auth: refused"), "auth: refused");
     }

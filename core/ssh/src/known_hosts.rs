@@ -153,8 +153,8 @@ mod tests {
         begin_anew(&record).unwrap();
         assert_eq!(files(), std::slice::from_ref(&record));
         let blob = "AAAAC3NzaC1lZDI1NTE5AAAAIJeSh2Qk5nDTqH8bWvZ3C0hZt0cHqO8o2Pq1Jv0m7c4B";
-        let shown = std::fs::read_to_string(&record).unwrap() + "192.0.2.7 ssh-ed25519 " + blob + "\n";
-        std::fs::write(&record, shown).unwrap();
+        let content = std::fs::read_to_string(&record).unwrap() + "192.0.2.7 ssh-ed25519 " + blob + "\n";
+        std::fs::write(&record, content).unwrap();
         assert_eq!(files(), std::slice::from_ref(&record), "its own key is recorded by now");
     }
 }

@@ -199,7 +199,7 @@ pub(crate) async fn open(
             )
             .with_help("install OpenSSH's client; honey uses yours, with your configuration"));
         }
-        Err(_) => return Err(fault::hanging(&resolved.shown, &reasons(&read(&log), &read(&proxy)))),
+        Err(_) => return Err(fault::hanging(&resolved.display_name, &reasons(&read(&log), &read(&proxy)))),
     };
     let log = read(&log);
     if !status.success() {
@@ -208,20 +208,20 @@ pub(crate) async fn open(
         let is_behind = log.contains(ANSWERED) || proxy_output.contains("stdio forwarding failed");
         let both = reasons(&log, &proxy_output);
         return Err(match &resolved.jump {
-            Some(jump) if !is_behind => fault::jumping(&resolved.shown, jump, &both),
-            _ => fault::connecting(&resolved.shown, &both),
+            Some(jump) if !is_behind => fault::jumping(&resolved.display_name, jump, &both),
+            _ => fault::connecting(&resolved.display_name, &both),
         });
     }
-    let shown = known_hosts::host_key_in(&log);
-    if let Some((kind, fingerprint)) = shown.as_ref().filter(|_| log.contains("Permanently added")) {
+    let presented = known_hosts::host_key_in(&log);
+    if let Some((kind, fingerprint)) = presented.as_ref().filter(|_| log.contains("Permanently added")) {
         context.progress.report(Event::Notice {
             message: format!(
                 "recorded the host key of {} on first use: {kind} {fingerprint}",
-                resolved.shown
+                resolved.display_name
             ),
         });
     }
-    let host_key = shown.and_then(|(_, fingerprint)| policy.find(&fingerprint));
+    let host_key = presented.and_then(|(_, fingerprint)| policy.find(&fingerprint));
     let (address, login_key) = (connected_to(&log), opened_with(&log));
     let place = folder.path().to_owned();
     let session = Arc::new(Session::new_native_mux(folder));

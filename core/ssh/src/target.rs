@@ -19,7 +19,7 @@ pub(crate) struct Resolved {
     /// Login.
     pub(crate) user: String,
     /// How honey calls it in messages.
-    pub(crate) shown: String,
+    pub(crate) display_name: String,
     /// The jump hosts, where the operator's configuration goes through some.
     pub(crate) jump: Option<String>,
     /// Where the operator's ssh keeps the keys of hosts; none with a configuration of honey's own.
@@ -107,11 +107,18 @@ pub(crate) async fn resolve(target: &HostTarget, options: &SshOptions) -> Result
     let hostname = value("hostname");
     let port = value("port").parse().unwrap_or(22);
     let user = value("user");
-    let shown = format!("{user}@{hostname}:{port}");
+    let display_name = format!("{user}@{hostname}:{port}");
     let jump = Some(value("proxyjump")).filter(|jump| !jump.is_empty() && jump != "none");
     let counts = options.config_file.is_none();
     let known_hosts = if counts { files(&value("userknownhostsfile")) } else { Vec::new() };
-    Ok(Resolved { hostname, port, user, shown, jump: jump.map(|jump| visible(&jump, 200)), known_hosts })
+    Ok(Resolved {
+        hostname,
+        port,
+        user,
+        display_name,
+        jump: jump.map(|jump| visible(&jump, 200)),
+        known_hosts,
+    })
 }
 
 /// The files of a list as ssh prints it: without quotes, also around a path with spaces in it.

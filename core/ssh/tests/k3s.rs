@@ -172,15 +172,15 @@ fn a_release_that_cannot_be_fetched_is_no_k3s_that_did_not_come_up() {
     let binary = K3sBinary::Installer { url: "https://get.k3s.io".into(), sha256: None };
     let step = Step::K3s { version: "v1.34.6+k3s1".into(), role: K3sRole::Server, binary };
     let script = script::steps(&[step], None).unwrap();
-    for (words, word) in [
+    for (installer, word) in [
         // As k3s's own says it, and as it did before.
         ("echo '[INFO]  Downloading hash https://x'; echo '[ERROR]  Download failed' >&2", "download"),
         ("echo '[INFO]  Downloading hash https://x'", "download"),
         ("echo '[ERROR]  Unsupported architecture riscv64' >&2", "k3s"),
     ] {
-        host.tool("k3s-install", &format!("{words}; exit 1"));
+        host.tool("k3s-install", &format!("{installer}; exit 1"));
         let (answer, noise) = host.run(&script);
-        assert_eq!(answer.failed.map(|(_, word, _)| word).as_deref(), Some(word), "{words}\n{noise}");
+        assert_eq!(answer.failed.map(|(_, word, _)| word).as_deref(), Some(word), "{installer}\n{noise}");
     }
 }
 

@@ -15,14 +15,14 @@ const RACERS: u8 = 8;
 ///
 /// # Errors
 /// HNY0715 with the promise that the store does not keep; a fault where it does not answer.
-pub(crate) async fn certify(store: &dyn ObjectStore, shown: &str) -> Result<(), Fault> {
+pub(crate) async fn certify(store: &dyn ObjectStore, location: &str) -> Result<(), Fault> {
     let token = crate::random::token(8)?;
     let place = Path::from(format!("probe/{token}"));
-    let result = promises(store, shown, &place).await;
+    let result = promises(store, location, &place).await;
     // Whatever was found out: nothing stays.
     match store.delete(&place).await {
         Ok(()) | Err(Error::NotFound { .. }) => result,
-        Err(error) => result.and(Err(fault_of("delete in", shown, &error))),
+        Err(error) => result.and(Err(fault_of("delete in", location, &error))),
     }
 }
 
@@ -35,14 +35,14 @@ fn is_refusal(error: &Error) -> bool {
     matches!(error, Error::AlreadyExists { .. } | Error::Precondition { .. } | Error::NotFound { .. })
 }
 
-async fn promises(store: &dyn ObjectStore, shown: &str, place: &Path) -> Result<(), Fault> {
+async fn promises(store: &dyn ObjectStore, location: &str, place: &Path) -> Result<(), Fault> {
     let broken = |what: &str| {
-        let text = format!("{shown} cannot hold the state: {what}");
+        let text = format!("{location} cannot hold the state: {what}");
         Err(Fault::new(FaultClass::Unsupported, codes::STATE_STORE_UNFIT, text).with_help(
             "use a bucket whose store has conditional writes (If-Match and If-None-Match), or a database",
         ))
     };
-    let failed = |what: &str, error: &Error| fault_of(what, shown, error);
+    let failed = |what: &str, error: &Error| fault_of(what, location, error);
     let nothing =
         UpdateVersion { e_tag: Some("\"0123456789abcdef0123456789abcdef\"".to_owned()), version: None };
     match put(store, place, 0, PutMode::Update(nothing)).await {

@@ -92,7 +92,7 @@ pub(crate) struct Documents<'a> {
 impl Documents<'_> {
     pub(crate) async fn get(&self, place: &Path) -> Result<Option<(bytes::Bytes, UpdateVersion)>, Fault> {
         let failed =
-            |error: &object_store::Error| fault_of(&format!("read {place} in"), &self.lease.shown, error);
+            |error: &object_store::Error| fault_of(&format!("read {place} in"), &self.lease.location, error);
         let read = match self.lease.objects.get(place).await {
             Ok(read) => read,
             Err(object_store::Error::NotFound { .. }) => return Ok(None),
@@ -138,11 +138,11 @@ pub(crate) async fn copy(folder: &str, from: &Documents<'_>, to: &Documents<'_>)
     let listed = from.lease.objects.list(Some(&Path::from(folder))).map_ok(|meta| meta.location);
     let listed: Result<Vec<Path>, _> = listed.try_collect().await;
     let places =
-        listed.map_err(|error| fault_of(&format!("list the {folder} in"), &from.lease.shown, &error))?;
+        listed.map_err(|error| fault_of(&format!("list the {folder} in"), &from.lease.location, &error))?;
     let copies = places.into_iter().map(|place| async move {
         let Some((bytes, _)) = from.get(&place).await? else { return Ok(()) };
         let written = to.put(&place, bytes, PutMode::Overwrite).await;
-        written.map_err(|error| fault_of(&format!("write {place} in"), &to.lease.shown, &error))
+        written.map_err(|error| fault_of(&format!("write {place} in"), &to.lease.location, &error))
     });
     stream::iter(copies).buffer_unordered(AT_ONCE).try_collect().await
 }

@@ -3,7 +3,7 @@
 use honey_model::{Fault, FaultClass, codes};
 
 /// A fault for a failed call of the object store.
-pub(crate) fn fault_of(what: &str, shown: &str, error: &object_store::Error) -> Fault {
+pub(crate) fn fault_of(what: &str, location: &str, error: &object_store::Error) -> Fault {
     let class = match error {
         object_store::Error::NotFound { .. } => FaultClass::NotFound,
         object_store::Error::PermissionDenied { .. } => FaultClass::Forbidden,
@@ -20,7 +20,7 @@ pub(crate) fn fault_of(what: &str, shown: &str, error: &object_store::Error) -> 
     Fault::new(
         class,
         codes::FILE_FAILED,
-        format!("could not {what} {shown}: {}", message(&error.to_string())),
+        format!("could not {what} {location}: {}", message(&error.to_string())),
     )
     .with_help(help)
 }

@@ -24,7 +24,7 @@ pub(crate) async fn remember(store: &Documents<'_>, entry: HistoryEntry) -> Resu
     let place = Path::from(format!("{FOLDER}/{:015}-{:010}.{about}.json", entry.at_ms, options.pid));
     let bytes = serde_json::to_vec(&entry).expect("plain data always serialises");
     let written = store.put(&place, bytes.into(), PutMode::Overwrite).await;
-    written.map_err(|error| fault_of("write the history in", &store.lease.shown, &error))
+    written.map_err(|error| fault_of("write the history in", &store.lease.location, &error))
 }
 
 /// The newest lines, newest first. What a newer honey wrote in another way is left out.
@@ -70,7 +70,8 @@ pub(crate) async fn last_of(
 async fn places(store: &Documents<'_>) -> Result<Vec<Path>, Fault> {
     let listed = store.lease.objects.list(Some(&Path::from(FOLDER))).map_ok(|meta| meta.location);
     let listed: Result<Vec<Path>, _> = listed.try_collect().await;
-    let mut places = listed.map_err(|error| fault_of("list the history in", &store.lease.shown, &error))?;
+    let mut places =
+        listed.map_err(|error| fault_of("list the history in", &store.lease.location, &error))?;
     places.sort_by(|a, b| b.cmp(a));
     Ok(places)
 }

@@ -34,17 +34,17 @@ impl Keys {
     pub fn new(recipients: &[String], own: &Secret) -> Result<Self, Fault> {
         let parsed = recipients.iter().map(|text| {
             text.trim().parse::<Recipient>().map_err(|_| {
-                let shown = honey_model::text::visible(text, 80);
+                let escaped = honey_model::text::visible(text, 80);
                 // `age1yubikey1…`: what follows the kind of another one has no `1`.
                 match text.trim().strip_prefix("age1").is_some_and(|rest| rest.contains('1')) {
                     true => unusable(
                         format!(
-                            "`{shown}` needs a plugin of age, or a newer age, and honey encrypts without"
+                            "`{escaped}` needs a plugin of age, or a newer age, and honey encrypts without"
                         ),
                         "`honey state key` makes a pair that it takes",
                     ),
                     false => unusable(
-                        format!("`{shown}` is no public key"),
+                        format!("`{escaped}` is no public key"),
                         "one begins with age1: `honey state key` makes a pair",
                     ),
                 }
@@ -119,16 +119,16 @@ fn decrypted(own: &[Identity], sealed: &[u8]) -> Option<Secret> {
     Some(Secret::new(opened))
 }
 
-/// Opens a file that somebody encrypted with age. `shown` tells people which one.
+/// Opens a file that somebody encrypted with age. `display_path` tells people which one.
 ///
 /// # Errors
 /// HNY0716 where the key is none, or not one that the file is encrypted for.
-pub(crate) fn open_file(own: &Secret, shown: &str, sealed: &[u8]) -> Result<Secret, Fault> {
+pub(crate) fn open_file(own: &Secret, display_path: &str, sealed: &[u8]) -> Result<Secret, Fault> {
     let own = identities(own)?;
     decrypted(&own, sealed).ok_or_else(|| {
         let public = own.first().map(|one| one.to_public().to_string()).unwrap_or_default();
         let help = format!("encrypt it for your key: `age --encrypt --recipient {public}`");
-        unusable(format!("{shown} is no age file, or not one for your key"), &help)
+        unusable(format!("{display_path} is no age file, or not one for your key"), &help)
     })
 }
 

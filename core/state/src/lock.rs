@@ -39,7 +39,7 @@ const TRIES: usize = 32;
 #[derive(Clone)]
 pub(crate) struct LeaseStore {
     pub(crate) objects: Arc<dyn ObjectStore>,
-    pub(crate) shown: String,
+    pub(crate) location: String,
     /// Where the store cannot swap conditionally (a local directory), a file
     /// whose advisory lock makes read-then-write one step on this machine.
     pub(crate) guard: Option<PathBuf>,
@@ -114,11 +114,12 @@ impl LeaseStore {
         let read = match self.objects.get(&place()).await {
             Ok(read) => read,
             Err(object_store::Error::NotFound { .. }) => return Ok(None),
-            Err(error) => return Err(fault_of("read the lock in", &self.shown, &error)),
+            Err(error) => return Err(fault_of("read the lock in", &self.location, &error)),
         };
         let version = UpdateVersion { e_tag: read.meta.e_tag.clone(), version: read.meta.version.clone() };
         let modified = u64::try_from(read.meta.last_modified.timestamp_millis()).unwrap_or_default();
-        let bytes = read.bytes().await.map_err(|error| fault_of("read the lock in", &self.shown, &error))?;
+        let bytes =
+            read.bytes().await.map_err(|error| fault_of("read the lock in", &self.location, &error))?;
         Ok(Some(VersionedLock { written: parse(&bytes, modified), version, modified }))
     }
 
@@ -143,13 +144,13 @@ impl LeaseStore {
     }
 
     /// Writes over the lock as it was seen; false where it is another one by now.
-    async fn swap(&self, seen: Option<&VersionedLock>, next: &Written) -> Result<bool, Fault> {
+    async fn swap(&self, observed: Option<&VersionedLock>, next: &Written) -> Result<bool, Fault> {
         let guard = self.guarded().await?;
-        let mode = match (seen, &guard) {
+        let mode = match (observed, &guard) {
             (None, _) => PutMode::Create,
-            (Some(seen), None) => PutMode::Update(seen.version.clone()),
-            (Some(seen), Some(_)) => match self.current().await? {
-                Some(now) if now.version == seen.version => PutMode::Overwrite,
+            (Some(observed), None) => PutMode::Update(observed.version.clone()),
+            (Some(observed), Some(_)) => match self.current().await? {
+                Some(now) if now.version == observed.version => PutMode::Overwrite,
                 _ => return Ok(false),
             },
         };
@@ -172,25 +173,25 @@ impl LeaseStore {
                     object_store::Error::Precondition { .. }
                     | object_store::Error::NotFound { .. }
                     | object_store::Error::AlreadyExists { .. } => Ok(false),
-                    error => Err(fault_of("write the lock in", &self.shown, &error)),
+                    error => Err(fault_of("write the lock in", &self.location, &error)),
                 }
             }
         }
     }
 
     /// Frees the lock as it was seen; false where it is another one by now.
-    async fn give_back(&self, seen: &VersionedLock) -> Result<bool, Fault> {
-        self.swap(Some(seen), &Written { number: seen.written.number, holder: None }).await
+    async fn give_back(&self, observed: &VersionedLock) -> Result<bool, Fault> {
+        self.swap(Some(observed), &Written { number: observed.written.number, holder: None }).await
     }
 
     /// Gives the lock back for the holder with this id; false where it has another one.
     pub(crate) async fn free(&self, id: &str) -> Result<bool, Fault> {
         for _ in 0..TRIES {
-            let Some(seen) = self.current().await? else { return Ok(true) };
-            if !seen.is_held_by(id) {
-                return Ok(seen.written.holder.is_none());
+            let Some(observed) = self.current().await? else { return Ok(true) };
+            if !observed.is_held_by(id) {
+                return Ok(observed.written.holder.is_none());
             }
-            if self.give_back(&seen).await? {
+            if self.give_back(&observed).await? {
                 return Ok(true);
             }
         }
@@ -203,8 +204,8 @@ impl LeaseStore {
         let mut watched: Option<(LockHolder, Instant)> = None;
         let mut tries = 0;
         while tries < TRIES {
-            let seen = self.current().await?;
-            let held = seen.as_ref().and_then(|seen| seen.written.holder.as_ref());
+            let observed = self.current().await?;
+            let held = observed.as_ref().and_then(|observed| observed.written.holder.as_ref());
             let gone = match held.map(|held| (held, Self::gone(held))) {
                 None => None,
                 Some((_, Some(why))) => Some(why),
@@ -240,9 +241,9 @@ impl LeaseStore {
                 since_ms: now,
                 heartbeat_ms: now,
             };
-            let number = seen.as_ref().map_or(0, |seen| seen.written.number) + 1;
+            let number = observed.as_ref().map_or(0, |observed| observed.written.number) + 1;
             let next = Held { about, place: ProcessIdentity::of(self.options.pid) };
-            if self.swap(seen.as_ref(), &Written { number, holder: Some(next.clone()) }).await? {
+            if self.swap(observed.as_ref(), &Written { number, holder: Some(next.clone()) }).await? {
                 if let (Some(held), Some(why)) = (held, gone) {
                     let (who, command) = (&held.about.who, &held.about.command);
                     let message = format!("took the lock over from {who} ({command}): {why}");
@@ -272,9 +273,9 @@ impl LeaseStore {
 
     /// Whether somebody holds it who is neither gone nor silent. The clock of another machine may be wrong: what a shared store
     /// has just taken is a sign of life, too.
-    pub(crate) fn at_work(&self, seen: &VersionedLock) -> bool {
-        let Some(held) = &seen.written.holder else { return false };
-        let was_just_written = self.guard.is_none() && !self.is_long_ago(seen.modified);
+    pub(crate) fn at_work(&self, observed: &VersionedLock) -> bool {
+        let Some(held) = &observed.written.holder else { return false };
+        let was_just_written = self.guard.is_none() && !self.is_long_ago(observed.modified);
         Self::gone(held).is_none() && (was_just_written || !self.seems_silent(&held.about))
     }
 
@@ -306,7 +307,7 @@ pub struct LeaseLock {
     lost: Arc<AtomicBool>,
     released: AtomicBool,
     /// The lock as it was when it was last found to be ours.
-    last_seen: Mutex<Option<VersionedLock>>,
+    last_observed: Mutex<Option<VersionedLock>>,
     heartbeat: JoinHandle<()>,
 }
 
@@ -315,7 +316,7 @@ impl LeaseLock {
         let id = held.about.id.clone();
         let lost = Arc::new(AtomicBool::new(false));
         let heartbeat = tokio::spawn(beat(store.clone(), number, held, Arc::clone(&lost)));
-        Self { store, id, lost, released: AtomicBool::new(false), last_seen: Mutex::default(), heartbeat }
+        Self { store, id, lost, released: AtomicBool::new(false), last_observed: Mutex::default(), heartbeat }
     }
 
     fn lost(&self, how: &str) -> Fault {
@@ -332,8 +333,8 @@ async fn beat(store: LeaseStore, number: u64, mut held: Held, lost: Arc<AtomicBo
         held.about.heartbeat_ms = (store.options.now)();
         let beaten = async {
             match store.current().await? {
-                Some(seen) if seen.is_held_by(&held.about.id) => {
-                    store.swap(Some(&seen), &Written { number, holder: Some(held.clone()) }).await
+                Some(observed) if observed.is_held_by(&held.about.id) => {
+                    store.swap(Some(&observed), &Written { number, holder: Some(held.clone()) }).await
                 }
                 _ => Ok(false),
             }
@@ -361,11 +362,11 @@ impl Lock for LeaseLock {
             return Err(self.lost("somebody else took it"));
         }
         match self.store.current().await? {
-            Some(seen) if seen.is_held_by(&self.id) => {
-                *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(seen);
+            Some(observed) if observed.is_held_by(&self.id) => {
+                *self.last_observed.lock().unwrap_or_else(PoisonError::into_inner) = Some(observed);
                 Ok(())
             }
-            seen => match seen.and_then(VersionedLock::holder) {
+            observed => match observed.and_then(VersionedLock::holder) {
                 Some(holder) => Err(self.lost(&format!("{} holds it", holder.who))),
                 None => Err(self.lost("somebody gave it back")),
             },
@@ -376,9 +377,9 @@ impl Lock for LeaseLock {
         self.heartbeat.abort();
         self.released.store(true, Ordering::SeqCst);
         // Most often nothing has changed since: the store need not be asked first.
-        let last_seen = self.last_seen.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(seen) = last_seen
-            && self.store.give_back(&seen).await?
+        let last_observed = self.last_observed.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(observed) = last_observed
+            && self.store.give_back(&observed).await?
         {
             return Ok(());
         }

@@ -74,7 +74,7 @@ impl Programs {
         let Some((program, arguments)) = command.split_first() else {
             return Err("it names no program".to_owned());
         };
-        let shown = visible(program, 80);
+        let display_name = visible(program, 80);
         let mut child = Command::new(program)
             .args(arguments)
             .current_dir(&self.folder)
@@ -84,8 +84,8 @@ impl Programs {
             .kill_on_drop(true)
             .spawn()
             .map_err(|error| match error.kind() {
-                ErrorKind::NotFound => format!("this machine has no `{shown}`"),
-                _ => format!("`{shown}` cannot be started: {error}"),
+                ErrorKind::NotFound => format!("this machine has no `{display_name}`"),
+                _ => format!("`{display_name}` cannot be started: {error}"),
             })?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         // Sized beforehand: growing would leave copies behind that nobody wipes.
@@ -107,18 +107,18 @@ impl Programs {
             }
         };
         let Ok(status) = timeout(LIMIT, ended).await else {
-            return Err(format!("`{shown}` did not end within {} s", LIMIT.as_secs()));
+            return Err(format!("`{display_name}` did not end within {} s", LIMIT.as_secs()));
         };
         let (printed, complaints) = (Secret::new(printed), Secret::new(complaints));
         match status {
             Ok(status) if !status.success() => {
-                Err(format!("`{shown}` failed ({status}){}", masked(&complaints, &printed)))
+                Err(format!("`{display_name}` failed ({status}){}", masked(&complaints, &printed)))
             }
             Ok(_) if printed.expose().len() as u64 > SIZE_LIMIT => {
-                Err(format!("`{shown}` printed more than 1 MiB"))
+                Err(format!("`{display_name}` printed more than 1 MiB"))
             }
             Ok(_) => Ok(Secret::new(printed.expose())),
-            Err(error) => Err(format!("`{shown}` was lost: {error}")),
+            Err(error) => Err(format!("`{display_name}` was lost: {error}")),
         }
     }
 }

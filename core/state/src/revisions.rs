@@ -21,7 +21,7 @@ fn place(instance: &str, number: u64) -> Path {
 
 async fn places(store: &Documents<'_>) -> Result<Vec<Path>, Fault> {
     let listed = store.lease.objects.list(Some(&Path::from(FOLDER))).map_ok(|meta| meta.location);
-    listed.try_collect().await.map_err(|error| fault_of("list revisions in", &store.lease.shown, &error))
+    listed.try_collect().await.map_err(|error| fault_of("list revisions in", &store.lease.location, &error))
 }
 
 /// The numbers of an instance, newest first.
@@ -51,10 +51,10 @@ pub(crate) async fn keep(store: &Documents<'_>, revision: Revision) -> Result<()
     let revision = Revision { at_ms: (options.now)(), who: options.who.clone(), ..revision };
     let place_of = |number| place(&revision.instance, number);
     let written = store.put(&place_of(revision.number), encode(&revision).into(), PutMode::Create).await;
-    written.map_err(|error| fault_of("keep a revision in", &store.lease.shown, &error))?;
+    written.map_err(|error| fault_of("keep a revision in", &store.lease.location, &error))?;
     for number in numbers(store, &revision.instance).await?.into_iter().skip(KEPT) {
         let removed = store.lease.objects.delete(&place_of(number)).await;
-        removed.map_err(|error| fault_of("remove an old revision in", &store.lease.shown, &error))?;
+        removed.map_err(|error| fault_of("remove an old revision in", &store.lease.location, &error))?;
     }
     Ok(())
 }

@@ -41,15 +41,15 @@ struct Known {
 /// Objects beside a shared state.
 pub(crate) struct Sealed {
     objects: Arc<dyn ObjectStore>,
-    shown: String,
+    location: String,
     keys: Keys,
     turns: Turns,
     known: Mutex<Known>,
 }
 
 impl Sealed {
-    pub(crate) fn new(objects: Arc<dyn ObjectStore>, shown: &str, keys: Keys, turns: Turns) -> Self {
-        Self { objects, shown: shown.to_owned(), keys, turns, known: Mutex::default() }
+    pub(crate) fn new(objects: Arc<dyn ObjectStore>, location: &str, keys: Keys, turns: Turns) -> Self {
+        Self { objects, location: location.to_owned(), keys, turns, known: Mutex::default() }
     }
 
     fn place(name: &str) -> Path {
@@ -69,7 +69,7 @@ impl Sealed {
         }
         let listed = self.objects.list(Some(&Path::from("secrets"))).try_collect::<Vec<_>>().await;
         let (mut before, mut changed) = (std::mem::take(&mut *known).by_name, Vec::new());
-        for meta in listed.map_err(|error| fault_of("list secrets in", &self.shown, &error))? {
+        for meta in listed.map_err(|error| fault_of("list secrets in", &self.location, &error))? {
             let Some(name) = meta.location.filename().and_then(|name| name.strip_suffix(".age")) else {
                 continue;
             };
@@ -105,7 +105,7 @@ impl Sealed {
             Err(error) => {
                 // It may have been written all the same.
                 known.turn = None;
-                Err(fault_of("keep a secret in", &self.shown, &error))
+                Err(fault_of("keep a secret in", &self.location, &error))
             }
         }
     }
@@ -135,7 +135,7 @@ impl Kept for Sealed {
         match self.fetch(name).await {
             Ok(fetched) => known.by_name.insert(name.to_owned(), fetched),
             Err(object_store::Error::NotFound { .. }) => known.by_name.remove(name),
-            Err(error) => return Err(fault_of("read a secret in", &self.shown, &error)),
+            Err(error) => return Err(fault_of("read a secret in", &self.location, &error)),
         };
         self.open(&mut known, name)
     }
@@ -160,7 +160,7 @@ impl Kept for Sealed {
         known.by_name.remove(name);
         remove(self.objects.as_ref(), vec![Self::place(name)]).await.map_err(|error| {
             known.turn = None;
-            fault_of("remove a secret in", &self.shown, &error)
+            fault_of("remove a secret in", &self.location, &error)
         })
     }
 
@@ -169,6 +169,6 @@ impl Kept for Sealed {
     }
 
     fn location(&self) -> String {
-        format!("{}/secrets", self.shown)
+        format!("{}/secrets", self.location)
     }
 }

@@ -24,7 +24,7 @@ struct Begun {
 #[derive(Clone)]
 pub struct Shared {
     objects: Arc<dyn ObjectStore>,
-    shown: String,
+    location: String,
     turns: Turns,
 }
 
@@ -38,18 +38,18 @@ impl Shared {
     /// # Errors
     /// HNY0714 where the home's address is none.
     pub fn open(home: &Home) -> Result<Self, Fault> {
-        let (objects, shown) = home.open()?;
-        Ok(Self::on(objects, shown))
+        let (objects, location) = home.open()?;
+        Ok(Self::on(objects, location))
     }
 
     /// On a store that is there already.
-    pub fn on(objects: Arc<dyn ObjectStore>, shown: impl Into<String>) -> Self {
-        Self { objects, shown: shown.into(), turns: Turns::default() }
+    pub fn on(objects: Arc<dyn ObjectStore>, location: impl Into<String>) -> Self {
+        Self { objects, location: location.into(), turns: Turns::default() }
     }
 
     /// Its name for people.
     pub fn location(&self) -> &str {
-        &self.shown
+        &self.location
     }
 
     /// Makes sure that it was begun, by a honey that this one understands.
@@ -61,19 +61,19 @@ impl Shared {
         let bytes = match read.await {
             Ok(bytes) => bytes,
             Err(object_store::Error::NotFound { .. }) => {
-                let text = format!("there is no state in {} yet", self.shown);
+                let text = format!("there is no state in {} yet", self.location);
                 let help = "a new project: `honey state init`; one whose state is on this machine: `honey state move`; one that was \
                             renamed: give it back its `project.name`, by which its state is found";
                 return Err(
                     Fault::new(FaultClass::NotFound, codes::STATE_NOT_INITIALISED, text).with_help(help)
                 );
             }
-            Err(error) => return Err(fault_of("read the state in", &self.shown, &error)),
+            Err(error) => return Err(fault_of("read the state in", &self.location, &error)),
         };
         match serde_json::from_slice::<Begun>(&bytes) {
             Ok(Begun { format: FORMAT }) => Ok(()),
             _ => {
-                let text = format!("the state in {} was begun by a newer honey", self.shown);
+                let text = format!("the state in {} was begun by a newer honey", self.location);
                 Err(Fault::new(FaultClass::Unsupported, codes::STATE_OF_NEWER_VERSION, text)
                     .with_help("use the newer honey; nothing was changed"))
             }
@@ -88,8 +88,10 @@ impl Shared {
     pub async fn begin_beside(&self, folder: &Store) -> Result<bool, Fault> {
         let is_missing = self.check().await.is_err_and(|fault| fault.code == codes::STATE_NOT_INITIALISED);
         if is_missing && folder.load().await?.is_some() {
-            let text =
-                format!("this project has a state on this machine, and one in {} would be empty", self.shown);
+            let text = format!(
+                "this project has a state on this machine, and one in {} would be empty",
+                self.location
+            );
             return Err(Fault::new(FaultClass::Conflict, codes::STATE_EXISTS_ALREADY, text)
                 .with_help("`honey state move` begins it there and takes the state along"));
         }
@@ -104,7 +106,7 @@ impl Shared {
     /// # Errors
     /// HNY0715 with what it does not keep; where it does not answer.
     pub async fn begin(&self) -> Result<bool, Fault> {
-        certify(self.objects.as_ref(), &self.shown).await?;
+        certify(self.objects.as_ref(), &self.location).await?;
         self.mark_begun().await
     }
 
@@ -116,7 +118,7 @@ impl Shared {
             Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => {
                 self.check().await.map(|()| false)
             }
-            Err(error) => Err(fault_of("begin the state in", &self.shown, &error)),
+            Err(error) => Err(fault_of("begin the state in", &self.location, &error)),
         }
     }
 
@@ -145,12 +147,12 @@ impl Shared {
         };
         if is_new && from.0.load().await?.is_none() {
             from.0.refuse_moved()?;
-            let text = format!("there is no state on this machine to move, and none in {}", self.shown);
+            let text = format!("there is no state on this machine to move, and none in {}", self.location);
             return Err(Fault::new(FaultClass::NotFound, codes::STATE_NOT_INITIALISED, text).with_help(
                 "a new project: `honey state init`; a state in another bucket or database: copy everything that it holds",
             ));
         }
-        certify(self.objects.as_ref(), &self.shown).await?;
+        certify(self.objects.as_ref(), &self.location).await?;
         let copied = copy(from, to).await?;
         self.mark_begun().await?;
         Ok(copied)
@@ -158,13 +160,13 @@ impl Shared {
 
     /// The store of state, run lock and journals at this home.
     pub fn store(&self, options: Options) -> Store {
-        Store::on(self.objects.clone(), &self.shown, options).counting(self.turns.clone())
+        Store::on(self.objects.clone(), &self.location, options).counting(self.turns.clone())
     }
 
     /// The vault at this home: secrets that honey keeps, encrypted to `keys`. They are fetched once, and anew after
     /// each time that a [`Self::store`] of this home has taken the lock.
     pub fn vault(&self, keys: Keys, sources: Sources) -> Vault {
-        Vault::shared(Sealed::new(self.objects.clone(), &self.shown, keys, self.turns.clone()), sources)
+        Vault::shared(Sealed::new(self.objects.clone(), &self.location, keys, self.turns.clone()), sources)
     }
 }
 

@@ -30,14 +30,14 @@ const AT_ONCE: usize = 16;
 #[derive(Clone)]
 pub(crate) struct SharedRuns {
     pub(crate) objects: Arc<dyn ObjectStore>,
-    pub(crate) shown: String,
+    pub(crate) location: String,
     /// How many finished ones are kept.
     pub(crate) keep: usize,
 }
 
 impl SharedRuns {
     fn fault(&self, what: &str, error: &object_store::Error) -> Fault {
-        fault_of(what, &self.shown, error)
+        fault_of(what, &self.location, error)
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<ObjectMeta>, Fault> {
@@ -102,7 +102,7 @@ impl Runs for SharedRuns {
         // One that a crash ended before its first record never began.
         let folder = Path::from(format!("runs/{run}"));
         if begun.iter().any(|meta| meta.location.prefix_matches(&folder)) {
-            let text = format!("there is a run `{run}` in {} already", self.shown);
+            let text = format!("there is a run `{run}` in {} already", self.location);
             return Err(Fault::new(FaultClass::Internal, codes::FILE_FAILED, text));
         }
         let mark = Path::from(format!("open/{run}"));
@@ -116,10 +116,10 @@ impl Runs for SharedRuns {
         checked(run)?;
         let (parts, gap) = self.parts(run).await?;
         if parts.is_empty() {
-            return Err(missing(run, &self.shown));
+            return Err(missing(run, &self.location));
         }
         let unusable = |number: usize, how: &str| {
-            let text = format!("part {number} of the run `{run}` in {} is {how}", self.shown);
+            let text = format!("part {number} of the run `{run}` in {} is {how}", self.location);
             Fault::new(FaultClass::Malformed, codes::JOURNAL_DAMAGED, text).with_help(
                 "`honey apply --abandon` sets it aside; the next plan finds what exists by its ownership labels",
             )

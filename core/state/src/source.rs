@@ -41,15 +41,15 @@ pub(crate) fn sealed(
     own: &Secret,
 ) -> Result<Option<Secret>, Fault> {
     let Some(sealed) = read(name, path)? else { return Ok(None) };
-    let shown = path.display();
-    let opened = keys::open_file(own, &format!("the file of the secret `{name}`, {shown},"), &sealed)?;
+    let display_path = path.display();
+    let opened = keys::open_file(own, &format!("the file of the secret `{name}`, {display_path},"), &sealed)?;
     let Some(entry) = entry else {
-        return checked(name, opened.expose().to_vec(), raw, &shown.to_string()).map(Some);
+        return checked(name, opened.expose().to_vec(), raw, &display_path.to_string()).map(Some);
     };
     let text = text_of(&opened, entry).map_err(|why| {
         unreadable(name, path, &why).with_help("such a file has lines like `SMTP_PASSWORD = \"text\"`")
     })?;
-    checked(name, text, raw, &format!("`{entry}` of {shown}")).map(Some)
+    checked(name, text, raw, &format!("`{entry}` of {display_path}")).map(Some)
 }
 
 /// One text of a TOML table.

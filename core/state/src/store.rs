@@ -78,15 +78,15 @@ impl Store {
         private_directory(&folder.join("versions"))?;
         private_directory(&folder.join(history::FOLDER))?;
         private_directory(&folder.join(revisions::FOLDER))?;
-        let shown = folder.display().to_string();
+        let location = folder.display().to_string();
         let objects = LocalFileSystem::new_with_prefix(folder)
-            .map_err(|error| fault_of("open", &shown, &error))?
+            .map_err(|error| fault_of("open", &location, &error))?
             .with_fsync(true);
         let runs = LocalRuns { folder: folder.join("runs"), keep: options.keep };
         let guard = Some(folder.join("runs").join(".guard"));
         let lease = LeaseStore {
             objects: Arc::new(objects),
-            shown,
+            location,
             guard,
             file: Some(folder.join("lock.json")),
             options,
@@ -101,10 +101,10 @@ impl Store {
     }
 
     /// On any object store that swaps conditionally, shared by everybody who can reach it.
-    pub fn on(objects: Arc<dyn ObjectStore>, shown: &str, options: Options) -> Self {
-        let (shown, keep) = (shown.to_owned(), options.keep);
-        let runs = SharedRuns { objects: objects.clone(), shown: shown.clone(), keep };
-        let lease = LeaseStore { objects, shown, guard: None, file: None, options };
+    pub fn on(objects: Arc<dyn ObjectStore>, location: &str, options: Options) -> Self {
+        let (location, keep) = (location.to_owned(), options.keep);
+        let runs = SharedRuns { objects: objects.clone(), location: location.clone(), keep };
+        let lease = LeaseStore { objects, location, guard: None, file: None, options };
         Self {
             lease,
             folder: None,
@@ -147,7 +147,7 @@ impl Store {
         let text = format!(
             "the state of this project was moved from {} to a home that operators share, and there is none where the \
              configuration says",
-            self.lease.shown
+            self.lease.location
         );
         let help = format!(
             "name that home under [state] again, or copy everything that it holds to the new one; where it is lost for good, \
@@ -191,7 +191,7 @@ impl Store {
         let mut all: Vec<Path> = listed
             .try_collect()
             .await
-            .map_err(|error| fault_of("list versions in", &self.lease.shown, &error))?;
+            .map_err(|error| fault_of("list versions in", &self.lease.location, &error))?;
         all.retain(|place| place.filename().is_some_and(|name| name.starts_with("state-")));
         all.sort();
         Ok(all)
@@ -217,7 +217,7 @@ impl Store {
     async fn keep(&self, serial: u64, bytes: Bytes) -> Result<Vec<Path>, Fault> {
         let place = Self::version_place(serial);
         let (kept, versions) = futures::join!(self.put(&place, bytes, PutMode::Overwrite), self.versions());
-        kept.map_err(|error| fault_of("keep the earlier state in", &self.lease.shown, &error))?;
+        kept.map_err(|error| fault_of("keep the earlier state in", &self.lease.location, &error))?;
         let mut versions = versions?;
         if let Err(at) = versions.binary_search(&place) {
             versions.insert(at, place);
@@ -229,14 +229,14 @@ impl Store {
     async fn prune(&self, mut versions: Vec<Path>) -> Result<(), Fault> {
         versions.truncate(versions.len().saturating_sub(self.lease.options.keep));
         let removed = remove(self.lease.objects.as_ref(), versions).await;
-        removed.map_err(|error| fault_of("remove an old state in", &self.lease.shown, &error))
+        removed.map_err(|error| fault_of("remove an old state in", &self.lease.location, &error))
     }
 
     async fn explain(&self, unreadable: Unreadable) -> Fault {
-        let shown = &self.lease.shown;
+        let location = &self.lease.location;
         let why = match unreadable {
             Unreadable::Newer(why) => {
-                let message = format!("the state in {shown} {why}");
+                let message = format!("the state in {location} {why}");
                 return Fault::new(FaultClass::Unsupported, codes::STATE_OF_NEWER_VERSION, message)
                     .with_help("use the newer honey; nothing was changed");
             }
@@ -272,7 +272,7 @@ impl Store {
         Fault::new(
             FaultClass::Malformed,
             codes::STATE_DAMAGED,
-            format!("state.json in {shown} is damaged: {why}"),
+            format!("state.json in {location} is damaged: {why}"),
         )
         .with_help(help)
     }
@@ -303,7 +303,7 @@ impl StateStore for Store {
     async fn save(&self, state: &mut State) -> Result<(), Fault> {
         // Held until it is written: of two processes on a local directory one compares after the other has written.
         let _guard = self.lease.guarded().await?;
-        let shown = &self.lease.shown;
+        let location = &self.lease.location;
         let place = Self::state_place();
         // The store may be far away: what is most likely there is kept while it is asked.
         let (likely, serial) = (self.as_read(state), state.serial);
@@ -317,11 +317,11 @@ impl StateStore for Store {
                     Err(unreadable) => return Err(self.explain(unreadable).await),
                 };
                 if there.lineage != state.lineage {
-                    let message = format!("the state in {shown} belongs to another project");
+                    let message = format!("the state in {location} belongs to another project");
                     return Err(Fault::new(FaultClass::Conflict, codes::STATE_CONFLICT, message));
                 }
                 if there.serial != state.serial {
-                    return Err(moved(shown, state.serial, there.serial));
+                    return Err(moved(location, state.serial, there.serial));
                 }
                 let mode =
                     if self.lease.guard.is_some() { PutMode::Overwrite } else { PutMode::Update(version) };
@@ -341,11 +341,11 @@ impl StateStore for Store {
         let (now, pruned) = futures::join!(read, pruned);
         if now? != Some(next) {
             return Err(match written {
-                Ok(()) => lost(shown),
+                Ok(()) => lost(location),
                 Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => {
-                    moved(shown, state.serial, state.serial + 1)
+                    moved(location, state.serial, state.serial + 1)
                 }
-                Err(error) => fault_of("write the state in", shown, &error),
+                Err(error) => fault_of("write the state in", location, &error),
             });
         }
         state.serial += 1;
@@ -363,7 +363,7 @@ impl StateStore for Store {
     }
 
     async fn at_work(&self) -> Result<bool, Fault> {
-        Ok(self.lease.current().await?.is_some_and(|seen| self.lease.at_work(&seen)))
+        Ok(self.lease.current().await?.is_some_and(|observed| self.lease.at_work(&observed)))
     }
 
     async fn break_lock(&self, id: &str) -> Result<(), Fault> {
@@ -428,16 +428,16 @@ fn quoted(path: &str) -> String {
     if path.chars().all(plain) { path.to_owned() } else { format!("'{}'", path.replace('\'', "'\\''")) }
 }
 
-fn lost(shown: &str) -> Fault {
-    let message = format!("{shown} said that the state was written, and holds another one");
+fn lost(location: &str) -> Fault {
+    let message = format!("{location} said that the state was written, and holds another one");
     Fault::new(FaultClass::Conflict, codes::STATE_STORE_UNFIT, message).with_help(
         "`honey status` names the command that goes on; a store that does this again cannot hold a state",
     )
 }
 
-fn moved(shown: &str, ours: u64, theirs: u64) -> Fault {
+fn moved(location: &str, ours: u64, theirs: u64) -> Fault {
     let message =
-        format!("the state in {shown} was written by somebody else (serial {theirs}, ours is {ours})");
+        format!("the state in {location} was written by somebody else (serial {theirs}, ours is {ours})");
     Fault::new(FaultClass::Conflict, codes::STATE_CONFLICT, message).with_help("make a new plan")
 }
 

@@ -183,9 +183,10 @@ mod tests {
     #[test]
     fn a_secret_in_the_wrong_place_is_masked() {
         for text in ["token", "\"canary-77\""] {
-            let shown = render(&[at(text, "HNY0104", "wrong")], &Theme::plain(), &|_| Some(FILE.to_owned()));
-            assert!(shown.contains("token = \"*********\""), "{shown}");
-            assert!(!shown.contains("canary"), "{shown}");
+            let rendered =
+                render(&[at(text, "HNY0104", "wrong")], &Theme::plain(), &|_| Some(FILE.to_owned()));
+            assert!(rendered.contains("token = \"*********\""), "{rendered}");
+            assert!(!rendered.contains("canary"), "{rendered}");
         }
     }
 
@@ -206,13 +207,13 @@ mod tests {
         finding
     }
 
-    fn shown(text: &str, offset: usize, length: usize) -> String {
+    fn render_at(text: &str, offset: usize, length: usize) -> String {
         render(&[place(text, offset, length)], &Theme::plain(), &|_| Some(text.to_owned()))
     }
 
     /// What stands above the mark and as wide as it.
-    fn marked(shown: &str) -> String {
-        let lines: Vec<&str> = shown.lines().collect();
+    fn marked(rendered: &str) -> String {
+        let lines: Vec<&str> = rendered.lines().collect();
         let mark = lines.iter().position(|line| line.contains(['┬', '▲'])).unwrap();
         let columns = |line: &str| {
             line.chars().flat_map(|c| std::iter::repeat_n(c, c.width().unwrap_or(0))).collect::<Vec<char>>()
@@ -227,36 +228,40 @@ mod tests {
             let many = filler.repeat(100_000 / filler.len());
             let text = format!("first\nkey = '{many}WRONG{many}'\n{many}\n");
             let offset = text.find("WRONG").unwrap();
-            let shown = shown(&text, offset, 5);
+            let rendered = render_at(&text, offset, 5);
             let column = text[..offset].rsplit('\n').next().unwrap().chars().count() + 1;
-            assert!(shown.contains(&format!("[f.toml:2:{column}]")), "{filler:?}:\n{shown}");
-            assert!(shown.contains("…") && shown.contains("WRONG"), "{filler:?}:\n{shown}");
-            assert!(shown.len() < 4000, "{filler:?}: {} bytes", shown.len());
+            assert!(rendered.contains(&format!("[f.toml:2:{column}]")), "{filler:?}:\n{rendered}");
+            assert!(rendered.contains("…") && rendered.contains("WRONG"), "{filler:?}:\n{rendered}");
+            assert!(rendered.len() < 4000, "{filler:?}: {} bytes", rendered.len());
             if filler.chars().all(|c| c.width() > Some(0)) {
-                assert_eq!(marked(&shown), "WRONG", "{filler:?}:\n{shown}");
+                assert_eq!(marked(&rendered), "WRONG", "{filler:?}:\n{rendered}");
             }
-            let all = super::tests::shown(&text, text.find("key").unwrap(), 90_000);
+            let all = super::tests::render_at(&text, text.find("key").unwrap(), 90_000);
             assert!(all.len() < 4000 && all.contains("key"), "{filler:?}:\n{all}");
         }
     }
 
     #[test]
     fn odd_spans_point_to_what_is_there() {
-        assert_eq!(marked(&shown("a = 界\n", 5, 1)), "界界", "the middle of a character is its beginning");
-        assert_eq!(marked(&shown("ab\n", 1, 0)), "b", "nothing is the place where it would be");
-        assert_eq!(marked(&shown("ab\ncd\n", 1, 50)), "b", "a line's end ends the mark");
-        assert_eq!(marked(&shown("\u{feff}ab = 1\r\ncd = 2\r\n", 3, 2)), "ab");
-        let windows = shown("ab = 1\r\ncd = 2\r\n", 8, 2);
+        assert_eq!(
+            marked(&render_at("a = 界\n", 5, 1)),
+            "界界",
+            "the middle of a character is its beginning"
+        );
+        assert_eq!(marked(&render_at("ab\n", 1, 0)), "b", "nothing is the place where it would be");
+        assert_eq!(marked(&render_at("ab\ncd\n", 1, 50)), "b", "a line's end ends the mark");
+        assert_eq!(marked(&render_at("\u{feff}ab = 1\r\ncd = 2\r\n", 3, 2)), "ab");
+        let windows = render_at("ab = 1\r\ncd = 2\r\n", 8, 2);
         assert!(windows.contains("f.toml:2:1") && !windows.contains('?'), "{windows}");
-        assert!(shown("ab", 2, 1).contains("f.toml:1:3"));
-        assert!(shown("", 0, 1).contains("it is wrong"));
-        assert!(shown("x", 9, 1).contains("(f.toml:1:2)"));
+        assert!(render_at("ab", 2, 1).contains("f.toml:1:3"));
+        assert!(render_at("", 0, 1).contains("it is wrong"));
+        assert!(render_at("x", 9, 1).contains("(f.toml:1:2)"));
     }
 
     #[test]
     fn what_would_reorder_a_terminal_is_not_sent() {
-        let shown = shown("a = '\u{202e}\u{9b}31m\u{1b}[31m'\n", 0, 1);
-        assert!(!shown.contains(['\u{202e}', '\u{9b}', '\u{1b}']), "{shown:?}");
+        let rendered = render_at("a = '\u{202e}\u{9b}31m\u{1b}[31m'\n", 0, 1);
+        assert!(!rendered.contains(['\u{202e}', '\u{9b}', '\u{1b}']), "{rendered:?}");
     }
 
     proptest::proptest! {
@@ -270,11 +275,11 @@ mod tests {
         ) {
             let text = pieces.iter().map(|piece| piece.repeat(times)).collect::<String>();
             let theme = Theme { width, ..Theme::plain() };
-            let shown = render(&[place(&text, offset, length)], &theme, &|_| Some(text.clone()));
-            proptest::prop_assert!(shown.contains("wrong"));
-            proptest::prop_assert!(!shown.contains("OutOfBounds") && !shown.contains("Failed to read"), "{}", shown);
-            proptest::prop_assert!(shown.len() < 8000, "{} bytes", shown.len());
-            proptest::prop_assert!(shown.lines().count() < 40 + 200 / width, "{}", shown);
+            let rendered = render(&[place(&text, offset, length)], &theme, &|_| Some(text.clone()));
+            proptest::prop_assert!(rendered.contains("wrong"));
+            proptest::prop_assert!(!rendered.contains("OutOfBounds") && !rendered.contains("Failed to read"), "{}", rendered);
+            proptest::prop_assert!(rendered.len() < 8000, "{} bytes", rendered.len());
+            proptest::prop_assert!(rendered.lines().count() < 40 + 200 / width, "{}", rendered);
         }
     }
 

@@ -54,9 +54,9 @@ impl Excerpt {
             text.push('\n');
             lines_before = lines_before.saturating_sub(1);
         }
-        let (shown, within) = window(line, at..until, columns);
+        let (excerpt, within) = window(line, at..until, columns);
         let span = text.len() + within.start..text.len() + within.end;
-        text.push_str(&shown);
+        text.push_str(&excerpt);
         text.push('\n');
         let rest = content.get(end + 1..).unwrap_or_default();
         if !rest.is_empty() {

@@ -15,18 +15,18 @@ const VALUES: [&str; 3] = ["secret", "postgres://", "postgresql://"];
 
 /// The content of a file with control characters made harmless, without the values of secrets.
 pub(crate) fn masked(file: &str, content: &str) -> String {
-    let mut shown = String::with_capacity(content.len());
+    let mut output = String::with_capacity(content.len());
     if !MANIFESTS.iter().any(|end| file.ends_with(end)) {
-        tables(content, &mut shown);
-        return shown;
+        tables(content, &mut output);
+        return output;
     }
     for document in documents(content) {
         match document.lines().any(declares_secret) {
-            true => document.split_inclusive('\n').for_each(|line| keep_key(line, &mut shown)),
-            false => tables(document, &mut shown),
+            true => document.split_inclusive('\n').for_each(|line| keep_key(line, &mut output)),
+            false => tables(document, &mut output),
         }
     }
-    shown
+    output
 }
 
 /// The documents of manifests, each with the line that begins it.
@@ -38,32 +38,32 @@ fn documents(content: &str) -> impl Iterator<Item = &str> {
 }
 
 /// A line of a `Secret`: no quotes say where a value begins, and it may have several lines.
-fn keep_key(line: &str, shown: &mut String) {
+fn keep_key(line: &str, output: &mut String) {
     let text = line.strip_suffix('\n').unwrap_or(line);
     let text = text.strip_suffix('\r').unwrap_or(text);
     let value = text.find(": ").map_or(if text.ends_with(':') { text.len() } else { 0 }, |colon| colon + 1);
     let is_known = text == "---" || matches!(text[value..].trim(), "v1" | "Secret");
     for (at, c) in text.char_indices() {
         match c {
-            ' ' | '\t' => shown.push(c),
-            _ if at >= value && !is_known => shown.extend(repeat_n('*', c.len_utf8())),
-            _ => put(c, shown),
+            ' ' | '\t' => output.push(c),
+            _ if at >= value && !is_known => output.extend(repeat_n('*', c.len_utf8())),
+            _ => put(c, output),
         }
     }
-    shown.push_str(&line[text.len()..]);
+    output.push_str(&line[text.len()..]);
 }
 
 /// As it is, unless that does no good on a terminal.
-fn put(c: char, shown: &mut String) {
+fn put(c: char, output: &mut String) {
     if is_unsafe(c) {
-        shown.extend(repeat_n('?', c.len_utf8()));
+        output.extend(repeat_n('?', c.len_utf8()));
     } else {
-        shown.push(c);
+        output.push(c);
     }
 }
 
 /// In tables of secrets, and behind keys that take one, everything between quotes is masked.
-fn tables(content: &str, shown: &mut String) {
+fn tables(content: &str, output: &mut String) {
     let (mut table, mut telling) = (false, false);
     let mut open: Option<&str> = None;
     for line in content.split_inclusive('\n') {
@@ -73,7 +73,7 @@ fn tables(content: &str, shown: &mut String) {
             }
             telling = is_telling(line);
         }
-        mask_line(line, table || telling, &mut open, shown);
+        mask_line(line, table || telling, &mut open, output);
     }
 }
 
@@ -85,7 +85,7 @@ fn is_telling(line: &str) -> bool {
 }
 
 /// One line; `open` is the quote of several lines that it begins inside of.
-fn mask_line(line: &str, secret: bool, open: &mut Option<&'static str>, shown: &mut String) {
+fn mask_line(line: &str, secret: bool, open: &mut Option<&'static str>, output: &mut String) {
     const QUOTES: [&str; 4] = ["\"\"\"", "'''", "\"", "'"];
     let mut rest = line;
     let mut named = false;
@@ -96,15 +96,15 @@ fn mask_line(line: &str, secret: bool, open: &mut Option<&'static str>, shown: &
         };
         let length = if let Some(quote) = quote {
             *open = if open.is_some() { None } else { Some(quote) };
-            named = open.is_some() && is_variable(shown, &rest[quote.len()..], quote);
-            shown.push_str(quote);
+            named = open.is_some() && is_variable(output, &rest[quote.len()..], quote);
+            output.push_str(quote);
             quote.len()
         } else {
             match c {
-                '\n' | '\t' => shown.push(c),
-                '\r' if rest.starts_with("\r\n") => shown.push(c),
-                _ if secret && open.is_some() && !named => shown.extend(repeat_n('*', c.len_utf8())),
-                c => put(c, shown),
+                '\n' | '\t' => output.push(c),
+                '\r' if rest.starts_with("\r\n") => output.push(c),
+                _ if secret && open.is_some() && !named => output.extend(repeat_n('*', c.len_utf8())),
+                c => put(c, output),
             }
             c.len_utf8()
         };
@@ -130,19 +130,19 @@ mod tests {
     #[test]
     fn masking_keeps_lengths_and_hides_strings_of_several_lines() {
         let file = "a = \"shown\"\n[stack.secrets.x.data]\nK = \"\"\"can\nary\"\"\"\nL = 'canary\n[b]\nc = \"shown ü\"\n";
-        let shown = masked("honey.toml", file);
-        assert_eq!(shown.len(), file.len());
-        assert!(shown.contains("a = \"shown\"") && shown.contains("shown ü"), "{shown}");
-        assert!(!shown.contains("can") && !shown.contains("ary"), "{shown}");
+        let output = masked("honey.toml", file);
+        assert_eq!(output.len(), file.len());
+        assert!(output.contains("a = \"shown\"") && output.contains("shown ü"), "{output}");
+        assert!(!output.contains("can") && !output.contains("ary"), "{output}");
     }
 
     #[test]
     fn the_name_of_a_variable_is_no_secret() {
         let file =
             "[secrets]\na = { env = \"HCLOUD_TOKEN\" }\nb = { env = \"hunter2\" }\nc = { x = \"HUNTER\" }\n";
-        let shown = masked("honey.toml", file);
-        assert!(shown.contains("HCLOUD_TOKEN"), "{shown}");
-        assert!(!shown.contains("hunter") && !shown.contains("HUNTER"), "{shown}");
+        let output = masked("honey.toml", file);
+        assert!(output.contains("HCLOUD_TOKEN"), "{output}");
+        assert!(!output.contains("hunter") && !output.contains("HUNTER"), "{output}");
     }
 
     #[test]
@@ -155,8 +155,8 @@ mod tests {
             "[notify]\nwebhook = \"https://hooks.example/canary\"\n",
             "[plugins.metal]\ntoken = \"\"\"\ncanary\n\"\"\"\n",
         ] {
-            let shown = masked("honey.toml", line);
-            assert!(!shown.contains("canary") && shown.len() == line.len(), "{shown}");
+            let output = masked("honey.toml", line);
+            assert!(!output.contains("canary") && output.len() == line.len(), "{output}");
         }
         let others =
             "[stack]\nsource = \"oci://ghcr.io/shop/stack:1.4@sha256:1\"\nkind = \"registry-token\"\n";
@@ -169,10 +169,10 @@ mod tests {
         let secret =
             "---\napiVersion: v1\nkind: Secret\nstringData:\n  PIN: 4711 canary\r\n  KEY: |\n    canary\n";
         let file = format!("{config}{secret}---\n{config}");
-        let shown = masked("/srv/k8s/app.yaml", &file);
-        assert_eq!(shown.len(), file.len());
-        assert_eq!(shown.matches("LEVEL: info").count(), 2, "{shown}");
-        assert!(shown.contains("kind: Secret\nstringData:\n  PIN: **** ******\r\n  KEY: *\n"), "{shown}");
+        let output = masked("/srv/k8s/app.yaml", &file);
+        assert_eq!(output.len(), file.len());
+        assert_eq!(output.matches("LEVEL: info").count(), 2, "{output}");
+        assert!(output.contains("kind: Secret\nstringData:\n  PIN: **** ******\r\n  KEY: *\n"), "{output}");
         let flow = "{ kind: Secret, stringData: { PIN: 4711 } }";
         assert!(!masked("app.json", flow).contains("4711") && !masked("app.yml", flow).contains("4711"));
     }

@@ -40,7 +40,7 @@ struct Warned {
     /// Codes that the configuration acknowledges.
     acknowledged: Vec<String>,
     /// Code, summary and configuration path of those that were shown.
-    shown: BTreeSet<(honey_model::Code, String, String)>,
+    reported: BTreeSet<(honey_model::Code, String, String)>,
 }
 
 impl Output {
@@ -79,7 +79,7 @@ impl Output {
         let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
         left.retain(|finding| {
             let key = (finding.code.clone(), finding.summary.clone(), finding.path.clone());
-            finding.severity == Severity::Error || warned.shown.insert(key)
+            finding.severity == Severity::Error || warned.reported.insert(key)
         });
         left
     }
@@ -201,7 +201,7 @@ fn write_out(write: impl FnOnce(&mut dyn io::Write) -> io::Result<()>) -> io::Re
 /// scroll away.
 fn screen(text: &str, size: Option<(Width, Height)>) -> String {
     let (Width(width), Height(height)) = size.unwrap_or((Width(80), Height(24)));
-    let mut shown = String::from("\u{1b}[H\u{1b}[J");
+    let mut frame = String::from("\u{1b}[H\u{1b}[J");
     // The cursor stands in the last line.
     let mut left = usize::from(height).saturating_sub(1);
     let mut lines = text.lines().peekable();
@@ -209,14 +209,14 @@ fn screen(text: &str, size: Option<(Width, Height)>) -> String {
         let rows = display_width(line).div_ceil(usize::from(width).max(1)).max(1);
         // One stays for the sign that there is more.
         if rows + usize::from(lines.peek().is_some()) > left {
-            shown.push_str("…\n");
+            frame.push_str("…\n");
             break;
         }
         left -= rows;
-        shown.push_str(line);
-        shown.push('\n');
+        frame.push_str(line);
+        frame.push('\n');
     }
-    shown
+    frame
 }
 
 #[cfg(test)]
@@ -229,14 +229,14 @@ mod tests {
 
     #[test]
     fn the_beginning_stays_on_the_screen_whatever_its_height() {
-        let shown = |text: &str, height| {
+        let render = |text: &str, height| {
             let screen = screen(text, Some((Width(4), Height(height))));
             screen.strip_prefix("\u{1b}[H\u{1b}[J").unwrap().to_owned()
         };
-        assert_eq!(shown("a\nb\nc\n", 4), "a\nb\nc\n");
-        assert_eq!(shown("a\nb\nc\n", 3), "a\n…\n");
-        assert_eq!(shown("a\n12345678\nc\nx\n", 5), "a\n12345678\n…\n", "it takes two rows");
-        assert_eq!(shown("\u{1b}[31m1234\u{1b}[0m\nb\n", 3), "\u{1b}[31m1234\u{1b}[0m\nb\n");
+        assert_eq!(render("a\nb\nc\n", 4), "a\nb\nc\n");
+        assert_eq!(render("a\nb\nc\n", 3), "a\n…\n");
+        assert_eq!(render("a\n12345678\nc\nx\n", 5), "a\n12345678\n…\n", "it takes two rows");
+        assert_eq!(render("\u{1b}[31m1234\u{1b}[0m\nb\n", 3), "\u{1b}[31m1234\u{1b}[0m\nb\n");
     }
 
     #[test]

@@ -58,9 +58,9 @@ mod tests {
     fn on_a_terminal_nothing_is_cut() {
         let rows = [["lost", "not known: its token is missing; set TOKEN"], ["near", "3.33 EUR"]];
         let rows = rows.map(|row| row.map(str::to_owned).to_vec());
-        let shown = |terminal, width| columns(&rows, 2, &Theme { width, terminal, ..Theme::plain() });
+        let render = |terminal, width| columns(&rows, 2, &Theme { width, terminal, ..Theme::plain() });
         let whole = "  lost  not known: its token is missing; set TOKEN\n  near  3.33 EUR\n";
-        assert_eq!(shown(true, 42), whole.replace("; set", ";\n        set"));
-        assert_eq!([shown(true, 60), shown(false, 42), shown(true, 20)], [whole; 3]);
+        assert_eq!(render(true, 42), whole.replace("; set", ";\n        set"));
+        assert_eq!([render(true, 60), render(false, 42), render(true, 20)], [whole; 3]);
     }
 }

@@ -78,7 +78,7 @@ fn plan(purpose: Purpose, operations: Vec<Operation>) -> Plan {
     }
 }
 
-fn shown(plan: &Plan, detail: Detail, width: usize) -> String {
+fn render_plan(plan: &Plan, detail: Detail, width: usize) -> String {
     human(plan, &Estimate::default(), detail, &Theme { width, ..Theme::plain() })
 }
 
@@ -166,8 +166,8 @@ fn redeploy() -> Plan {
 
 #[test]
 fn a_redeploy_shows_leaves() {
-    insta::assert_snapshot!("redeploy-80", shown(&redeploy(), Detail::default(), 80));
-    insta::assert_snapshot!("redeploy-120", shown(&redeploy(), Detail::default(), 120));
+    insta::assert_snapshot!("redeploy-80", render_plan(&redeploy(), Detail::default(), 80));
+    insta::assert_snapshot!("redeploy-120", render_plan(&redeploy(), Detail::default(), 120));
     let colored = Theme { color: true, width: 120, ..Theme::plain() };
     let text = human(&redeploy(), &Estimate::default(), Detail::default(), &colored);
     assert!(
@@ -179,7 +179,7 @@ fn a_redeploy_shows_leaves() {
 
 #[test]
 fn full_shows_the_yaml_difference() {
-    insta::assert_snapshot!("redeploy-full", shown(&redeploy(), FULL, 120));
+    insta::assert_snapshot!("redeploy-full", render_plan(&redeploy(), FULL, 120));
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn what_secrets_keep_is_never_shown() {
     );
     let plan = plan(Purpose::Apply, vec![plain, created, changed, pod]);
     for detail in [Detail::default(), FULL] {
-        let text = shown(&plan, detail, 120);
+        let text = render_plan(&plan, detail, 120);
         assert!(!text.contains("canary") && !text.contains("Y2FuYXJ5"), "{text}");
     }
     let json = serde_json::to_string(&document(&plan, &Estimate::default())).unwrap();
@@ -246,8 +246,8 @@ fn what_secrets_keep_is_never_shown() {
         let why = honey_ui::view::plan::why(&plan, &Desired::default(), &operation.address).unwrap();
         assert!(!why.contains("Y2FuYXJ5") && !why.contains("canary"), "{why}");
     }
-    insta::assert_snapshot!("secrets-full", shown(&plan, FULL, 120));
-    insta::assert_snapshot!("secrets", shown(&plan, Detail::default(), 120));
+    insta::assert_snapshot!("secrets-full", render_plan(&plan, FULL, 120));
+    insta::assert_snapshot!("secrets", render_plan(&plan, Detail::default(), 120));
 }
 
 fn stack(action: Action, reason: &Reason) -> Vec<Operation> {
@@ -290,9 +290,9 @@ fn like_objects_fold_and_what_destroys_does_not() {
         operations.push(gone);
     }
     let plan = plan(Purpose::Apply, operations);
-    let text = shown(&plan, Detail::default(), 100);
+    let text = render_plan(&plan, Detail::default(), 100);
     insta::assert_snapshot!("folded", text);
-    let full = shown(&plan, FULL, 100);
+    let full = render_plan(&plan, FULL, 100);
     for operation in &plan.operations {
         assert!(full.contains(operation.address.as_str()), "{} is missing", operation.address);
         let destroys = operation.action == Action::Delete;
@@ -309,11 +309,11 @@ fn updates_fold_only_where_the_change_is_the_same() {
         operation(&format!("dns/example.org/A/{name}"), "record", Action::Update, 0, moved)
     };
     let same = ["a", "b", "c", "d", "e"].map(|name| record(name, "192.0.2.2"));
-    let text = shown(&plan(Purpose::Apply, same.to_vec()), Detail::default(), 100);
+    let text = render_plan(&plan(Purpose::Apply, same.to_vec()), Detail::default(), 100);
     assert!(text.contains("5 records of dns") && text.contains("192.0.2.1 → 192.0.2.2"), "{text}");
     let others = ["a", "b", "c", "d", "e"]
         .map(|name| record(name, &format!("192.0.2.{}", name.len() + name.as_bytes()[0] as usize)));
-    let text = shown(&plan(Purpose::Apply, others.to_vec()), Detail::default(), 100);
+    let text = render_plan(&plan(Purpose::Apply, others.to_vec()), Detail::default(), 100);
     assert!(!text.contains("5 records") && text.matches("192.0.2.1 → ").count() == 5, "{text}");
 }
 
@@ -330,7 +330,10 @@ fn a_destroy_says_what_happens() {
     for operation in &mut operations {
         operation.desired = None;
     }
-    insta::assert_snapshot!("destroy", shown(&plan(Purpose::Destroy, operations), Detail::default(), 80));
+    insta::assert_snapshot!(
+        "destroy",
+        render_plan(&plan(Purpose::Destroy, operations), Detail::default(), 80)
+    );
 }
 
 #[test]
@@ -344,11 +347,11 @@ fn what_is_cut_says_how_to_see_it() {
     ];
     let one = operation("ovh/kube/app/ConfigMap/c", "kube-object", Action::Update, 0, changes);
     let plan = plan(Purpose::Apply, vec![one]);
-    let short = shown(&plan, Detail::default(), 80);
+    let short = render_plan(&plan, Detail::default(), 80);
     assert!(short.contains("x1") && short.contains("x2"), "the part that differs is shown: {short}");
     assert!(short.contains("more lines; `--full` shows them") && short.contains("more fields"), "{short}");
     assert!(short.ends_with("shortened; `--full` shows every object and field\n"), "{short}");
-    let full = shown(&plan, FULL, 80);
+    let full = render_plan(&plan, FULL, 80);
     assert!(
         full.contains(&"x".repeat(400)) && full.contains("row 199") && full.contains("field39"),
         "{full}"
@@ -415,10 +418,10 @@ fn nodes(action: Action, count: u32, reason: impl Fn(u32) -> Reason) -> Plan {
 #[test]
 fn who_initialises_and_who_joins_takes_no_line_of_its_own() {
     let entry = |number| if number == 1 { Reason::Initialises } else { Reason::Joins };
-    let few = shown(&nodes(Action::Create, 2, entry), Detail::default(), 80);
+    let few = render_plan(&nodes(Action::Create, 2, entry), Detail::default(), 80);
     assert!(few.contains("node-1\n             initialises the cluster, version: v1.34.6+k3s1\n"), "{few}");
     assert!(few.contains("node-2\n             joins the cluster, version: v1.34.6+k3s1\n"), "{few}");
-    let many = shown(&nodes(Action::Create, 6, entry), Detail::default(), 100);
+    let many = render_plan(&nodes(Action::Create, 6, entry), Detail::default(), 100);
     assert!(
         many.contains("  node-1 initialises the cluster and the others join it, version: v1.34.6+k3s1\n")
     );
@@ -427,7 +430,8 @@ fn who_initialises_and_who_joins_takes_no_line_of_its_own() {
 
 #[test]
 fn a_restart_of_k3s_is_said_once_for_all_nodes() {
-    let restarts = |count| shown(&nodes(Action::Update, count, |_| Reason::Restarts), Detail::default(), 80);
+    let restarts =
+        |count| render_plan(&nodes(Action::Update, count, |_| Reason::Restarts), Detail::default(), 80);
     let (one, three) = (restarts(1), restarts(3));
     assert!(one.contains("\nk3s restarts on 1 node; its pods run on\n"), "{one}");
     assert!(three.contains("\nk3s restarts on 3 nodes, one after another; their pods run on\n"), "{three}");
@@ -436,7 +440,7 @@ fn a_restart_of_k3s_is_said_once_for_all_nodes() {
 
 #[test]
 fn that_the_api_pauses_is_said_once_for_all_servers() {
-    let text = shown(&nodes(Action::Update, 2, |_| Reason::ApiPauses), Detail::default(), 80);
+    let text = render_plan(&nodes(Action::Update, 2, |_| Reason::ApiPauses), Detail::default(), 80);
     assert!(text.contains("\nthe cluster's API pauses while k3s restarts: "), "{text}");
     assert_eq!(text.matches("pauses").count(), 1, "{text}");
 }
@@ -444,7 +448,7 @@ fn that_the_api_pauses_is_said_once_for_all_servers() {
 #[test]
 fn that_pods_move_is_said_once_for_all_nodes() {
     let plan = nodes(Action::Update, 3, |_| Reason::PodsLeave { all: false });
-    let text = shown(&plan, Detail::default(), 80);
+    let text = render_plan(&plan, Detail::default(), 80);
     assert_eq!(text.matches("pods").count(), 1, "{text}");
     assert!(text.contains("\npods of 3 nodes go to other nodes first\n"), "{text}");
     let first = &plan.operations[0].address;

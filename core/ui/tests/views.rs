@@ -187,26 +187,26 @@ fn what_is_created_shows_what_was_chosen_for_it() {
         change("/prefix", None, Some(json!(""))),
     ];
     let at = "hetzner/kube/x/Deployment/api";
-    let seen = because(Reason::Absent, operation(at, "honey", Action::Create, 0, changes.clone(), ""));
+    let observed = because(Reason::Absent, operation(at, "honey", Action::Create, 0, changes.clone(), ""));
     let waits = Reason::Unobserved { until: vec![address("hetzner/kubeconfig/admin")] };
-    let unseen =
+    let unobserved =
         because(waits, operation("hetzner/kube/x/Job/migrate", "honey", Action::Create, 0, changes, ""));
-    let mut short = plan(vec![seen, unseen]);
-    let shown = |plan: &Plan, detail| human(plan, &Estimate::default(), detail, &Theme::plain());
-    let text = shown(&short, Detail::default());
+    let mut short = plan(vec![observed, unobserved]);
+    let render = |plan: &Plan, detail| human(plan, &Estimate::default(), detail, &Theme::plain());
+    let text = render(&short, Detail::default());
     let line = "replicas: 3, image: registry/api@sha256:aaaaaaaaaaaa, ports: 2 items, size: cx22\n";
     assert_eq!(text.matches(line).count(), 2, "{text}");
     assert!(!text.contains("honey.") && !text.contains("known after") && !text.contains("does not exist"));
     let once = "1 depends on resources that do not exist yet; it is checked during apply";
     assert_eq!(text.matches(once).count(), 1, "{text}");
-    let full = shown(&short, Detail { all_fields: true, unchanged: false });
+    let full = render(&short, Detail { all_fields: true, unchanged: false });
     assert!(
         full.contains("cannot be read before hetzner/kubeconfig/admin is there")
             && full.contains("singleton: false")
             && full.contains("machine: known after")
     );
     short.operations.pop();
-    assert!(!shown(&short, Detail::default()).contains("checked during apply"));
+    assert!(!render(&short, Detail::default()).contains("checked during apply"));
 }
 
 #[test]

@@ -112,13 +112,13 @@ fn one(krate: &Path, taken: &mut BTreeSet<String>, problems: &mut Vec<String>) -
     let path = krate.join("Cargo.toml");
     let Ok(manifest) = std::fs::read_to_string(&path) else { return Ok(()) };
     take(&table(&path, &manifest)?, taken);
-    let shown = krate.strip_prefix(root()).unwrap_or(krate).to_string_lossy().into_owned();
+    let relative_path = krate.strip_prefix(root()).unwrap_or(krate).to_string_lossy().into_owned();
     let mut named = BTreeSet::new();
     read(krate, &mut named)?;
     let floor = |name: &str| FLOORS.iter().position(|floor| *floor == name);
-    let core = shown.strip_prefix("core/");
+    let core = relative_path.strip_prefix("core/");
     if core.is_some_and(|own| floor(own).is_none()) {
-        problems.push(format!("{shown}: has no floor in core/xtask/src/arrows.rs"));
+        problems.push(format!("{relative_path}: has no floor in core/xtask/src/arrows.rs"));
     }
     let is_simulated = core.is_none() && krate.ends_with(SIMULATED);
     let own = if is_simulated { floor("lab").map(|lab| lab + 1) } else { core.and_then(floor) };
@@ -134,18 +134,18 @@ fn one(krate: &Path, taken: &mut BTreeSet<String>, problems: &mut Vec<String>) -
             continue;
         }
         if !named.contains(&name.replace('-', "_")) && !FOR_FEATURES.contains(&name) {
-            problems.push(format!("{shown}: names `{name}` in {section} and does not use it"));
+            problems.push(format!("{relative_path}: names `{name}` in {section} and does not use it"));
         }
         if let (Some(own), Some(other), "dependencies") =
             (own, name.strip_prefix("honey-").and_then(floor), section)
             && other >= own
         {
-            problems.push(format!("{shown}: must not stand on `{name}`"));
+            problems.push(format!("{relative_path}: must not stand on `{name}`"));
         }
         let is_vendor =
             name.strip_prefix("honey-lab-").is_some_and(|_| floor(&name["honey-".len()..]).is_none());
-        if is_vendor && section == "dependencies" && shown != VENDORS {
-            problems.push(format!("{shown}: must not stand on `{name}`, which {VENDORS} hands on"));
+        if is_vendor && section == "dependencies" && relative_path != VENDORS {
+            problems.push(format!("{relative_path}: must not stand on `{name}`, which {VENDORS} hands on"));
         }
     }
     Ok(())

@@ -176,10 +176,10 @@ fn compile(target: &str, guests: &[&Guest]) -> Result<(), Failure> {
 }
 
 fn tool(command: &mut Command) -> Result<(), Failure> {
-    let shown = format!("{command:?}").replace('"', "");
+    let command_line = format!("{command:?}").replace('"', "");
     match command.current_dir(root()).status() {
         Ok(status) if status.success() => Ok(()),
-        _ => Err(Failure::Tool(shown)),
+        _ => Err(Failure::Tool(command_line)),
     }
 }
 

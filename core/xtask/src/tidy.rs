@@ -113,11 +113,11 @@ fn layout(problems: &mut Vec<String>) -> Result<(), Failure> {
     for path in files(&["core", "plugins", "providers", "tests"].map(|name| root().join(name)), &["rs"])? {
         let text =
             std::fs::read_to_string(&path).map_err(|error| Failure::File { path: path.clone(), error })?;
-        let shown = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned();
+        let relative_path = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned();
         lengths.push(text.lines().count());
-        check_file(&shown, &text, &vendors, problems);
-        check_examples(&shown, &text, problems);
-        prose::check(&shown, &text, problems);
+        check_file(&relative_path, &text, &vendors, problems);
+        check_examples(&relative_path, &text, problems);
+        prose::check(&relative_path, &text, problems);
     }
     arrows::check(problems)?;
     circles::check(&["core", "plugins", "providers"].map(|name| root().join(name)), problems)?;
@@ -138,22 +138,24 @@ fn vendors() -> Result<Vec<String>, Failure> {
     Ok(VENDORS.iter().copied().chain(providers).map(str::to_owned).collect())
 }
 
-fn check_file(shown: &str, text: &str, vendors: &[String], problems: &mut Vec<String>) {
+fn check_file(relative_path: &str, text: &str, vendors: &[String], problems: &mut Vec<String>) {
     let lines = text.lines().count();
-    let excused = LONG_FOR_A_REASON.iter().any(|(path, _)| *path == shown);
+    let excused = LONG_FOR_A_REASON.iter().any(|(path, _)| *path == relative_path);
     if lines > LONGEST && !excused {
-        problems.push(format!("{shown}: {lines} lines, more than {LONGEST}"));
+        problems.push(format!("{relative_path}: {lines} lines, more than {LONGEST}"));
     }
     if !text.trim_start().starts_with("//!") && !text.trim_start().starts_with("#!") {
-        problems.push(format!("{shown}: does not open with `//!`"));
+        problems.push(format!("{relative_path}: does not open with `//!`"));
     }
     let product = text.split("#[cfg(test)]\nmod ").next().unwrap_or(text);
-    let core = shown.strip_prefix("core/").and_then(|rest| rest.split_once('/'));
+    let core = relative_path.strip_prefix("core/").and_then(|rest| rest.split_once('/'));
     let raises = |(krate, rest): (&str, &str)| {
         !["lab", "xtask"].contains(&krate) && rest.starts_with("src/") && !rest.ends_with("tests.rs")
     };
-    if shown != "core/model/src/codes.rs" && core.is_some_and(raises) && names_a_code(product) {
-        problems.push(format!("{shown}: writes a code as text; its constant is in core/model/src/codes.rs"));
+    if relative_path != "core/model/src/codes.rs" && core.is_some_and(raises) && names_a_code(product) {
+        problems.push(format!(
+            "{relative_path}: writes a code as text; its constant is in core/model/src/codes.rs"
+        ));
     }
     let product = product.to_lowercase();
     if let Some((krate, rest)) = core
@@ -164,7 +166,7 @@ fn check_file(shown: &str, text: &str, vendors: &[String], problems: &mut Vec<St
                 product.lines().enumerate().filter(|(_, line)| !line.trim_start().starts_with("//"))
             {
                 if let Some(vendor) = vendors.iter().find(|vendor| has_word(line, vendor)) {
-                    problems.push(format!("{shown}:{}: names the vendor `{vendor}`", number + 1));
+                    problems.push(format!("{relative_path}:{}: names the vendor `{vendor}`", number + 1));
                 }
             }
         }
@@ -174,24 +176,25 @@ fn check_file(shown: &str, text: &str, vendors: &[String], problems: &mut Vec<St
             });
             let own_kube = *name == "kube::" && matches!(krate, "lab" | "flow");
             if used && krate != *only && !own_kube {
-                problems.push(format!("{shown}: uses `{name}`, which only core/{only} may"));
+                problems.push(format!("{relative_path}: uses `{name}`, which only core/{only} may"));
             }
         }
     }
 }
 
 /// Crates without examples say so, and rustdoc does not look for any: that takes minutes for all of them.
-fn check_examples(shown: &str, text: &str, problems: &mut Vec<String>) {
+fn check_examples(relative_path: &str, text: &str, problems: &mut Vec<String>) {
     let mut documents = text.lines().filter_map(|line| {
         let line = line.trim_start();
         line.strip_prefix("///").or_else(|| line.strip_prefix("//!"))
     });
     let has_example = documents.any(|line| line.trim_start().starts_with("```"));
-    if let Some((krate, _)) = shown.split_once("/src/").filter(|_| has_example) {
+    if let Some((krate, _)) = relative_path.split_once("/src/").filter(|_| has_example) {
         let manifest = std::fs::read_to_string(root().join(krate).join("Cargo.toml")).unwrap_or_default();
         if manifest.lines().any(|line| line == "doctest = false") {
-            problems
-                .push(format!("{shown}: nobody runs its example: {krate}/Cargo.toml turns `doctest` off"));
+            problems.push(format!(
+                "{relative_path}: nobody runs its example: {krate}/Cargo.toml turns `doctest` off"
+            ));
         }
     }
 }

@@ -64,10 +64,10 @@ pub(crate) fn cargo(arguments: &[&str]) -> Command {
 /// output stays one document.
 pub(crate) fn run(mut command: Command) -> Result<(), Failure> {
     let program = command.get_program().to_string_lossy().into_owned();
-    let shown = display_command(&command);
+    let command_line = display_command(&command);
     command.stdout(std::io::stderr());
     let status = command.status().map_err(|error| Failure::Start { program, error })?;
-    if status.success() { Ok(()) } else { Err(Failure::Tool(shown)) }
+    if status.success() { Ok(()) } else { Err(Failure::Tool(command_line)) }
 }
 
 /// Runs to the end and gives back what it printed on standard output.

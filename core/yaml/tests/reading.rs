@@ -127,9 +127,9 @@ fn nodes_know_their_place() {
     let text = "# c\nclusters:\n- name: é # c\n  x: [1, 2]  # c\n\n\nlast: |\n  x\n";
     let tree = single(text).unwrap().unwrap();
     let (_, clusters) = tree.pair(tree.root(), "clusters").unwrap();
-    let shown = |id| &text[tree.node(id).start..tree.end(id)];
-    assert_eq!(shown(clusters), "- name: é # c\n  x: [1, 2]");
+    let source_of = |id| &text[tree.node(id).start..tree.end(id)];
+    assert_eq!(source_of(clusters), "- name: é # c\n  x: [1, 2]");
     let (key, last) = tree.pair(tree.root(), "last").unwrap();
-    assert_eq!((shown(key), shown(last)), ("last", "|\n  x\n"));
+    assert_eq!((source_of(key), source_of(last)), ("last", "|\n  x\n"));
     assert!(single("a: b\n---\nc: d\n").is_err() && single("# c\n").unwrap().is_none());
 }

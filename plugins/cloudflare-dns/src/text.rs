@@ -44,21 +44,21 @@ fn push(bytes: &mut Vec<u8>, character: char) {
 
 /// The text in quotes, in as many strings as it needs.
 pub(crate) fn quoted(text: &str) -> String {
-    let mut shown = String::from("\"");
+    let mut output = String::from("\"");
     let mut length = 0;
     for character in text.chars() {
         if length + character.len_utf8() > LONGEST {
-            shown.push_str("\" \"");
+            output.push_str("\" \"");
             length = 0;
         }
         length += character.len_utf8();
         if matches!(character, '"' | '\\') {
-            shown.push('\\');
+            output.push('\\');
         }
-        shown.push(character);
+        output.push(character);
     }
-    shown.push('"');
-    shown
+    output.push('"');
+    output
 }
 
 #[cfg(test)]

@@ -57,8 +57,8 @@ pub fn normal_value(record_type: &str, value: &str) -> Result<String, String> {
                 Ok([priority, target, parameters]) => ([priority, target], parameters),
                 Err(_) => (parts(value, "priority target parameters")?, ""),
             };
-            let shown = format!("{} {}", number(front[0])?, target_name(front[1])?);
-            Ok(parameters_of(parameters).into_iter().fold(shown, |text, one| text + " " + &one))
+            let head = format!("{} {}", number(front[0])?, target_name(front[1])?);
+            Ok(parameters_of(parameters).into_iter().fold(head, |text, one| text + " " + &one))
         }
         _ => Ok(text::plain(value)),
     }

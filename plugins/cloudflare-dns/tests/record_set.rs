@@ -192,9 +192,8 @@ fn values_with_parts_are_written_as_parts() {
 fn a_long_text_in_strings_is_no_difference() {
     let host = with_zone();
     let long = format!("v=DKIM1; p={}", "k".repeat(400));
-    let shown = format!("\"{}\" \"{}\"", &long[..255], &long[255..]);
-    let found =
-        json!({"id": "1", "name": "example.com", "type": "TXT", "content": shown, "ttl": 1, "comment": MARK});
+    let presentation = format!("\"{}\" \"{}\"", &long[..255], &long[255..]);
+    let found = json!({"id": "1", "name": "example.com", "type": "TXT", "content": presentation, "ttl": 1, "comment": MARK});
     host.expect("GET", ZONE).reply(200, ok(json!([found])));
     let wanted = json!({"zone": "example.com", "name": "example.com", "type": "TXT", "values": [long]});
     let found = read::<CloudflareDns>(&host, "record-set", None, Some(wanted)).expect("read").expect("there");

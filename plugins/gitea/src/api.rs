@@ -53,15 +53,15 @@ impl Api {
     pub(crate) fn tokens(&self, username: &str) -> Result<Vec<Token>, Fault> {
         let client = self.client(username)?;
         let path = format!("/users/{}/tokens", percent(username));
-        let mut seen = 0;
+        let mut fetched = 0;
         paging::all(|page: Option<&usize>| {
             let page = page.copied().unwrap_or(1);
             let request = client.get(&path).query("page", page.to_string()).query("limit", PAGE.to_string());
             let reply = request.send()?;
             let items: Vec<Token> = reply.json()?;
-            seen += items.len();
+            fetched += items.len();
             let total = reply.header("x-total-count").and_then(|total| total.parse::<usize>().ok());
-            let more = total.map_or(items.len() >= PAGE, |total| seen < total) && !items.is_empty();
+            let more = total.map_or(items.len() >= PAGE, |total| fetched < total) && !items.is_empty();
             Ok(Page { items, next: more.then_some(page + 1) })
         })
     }

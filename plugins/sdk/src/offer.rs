@@ -9,8 +9,8 @@ const MOST: usize = 8;
 pub fn some_of(mut names: Vec<String>) -> String {
     let more = names.len().saturating_sub(MOST);
     names.truncate(MOST);
-    let shown = names.join(", ");
-    if more == 0 { shown } else { format!("{shown} and {more} more") }
+    let list = names.join(", ");
+    if more == 0 { list } else { format!("{list} and {more} more") }
 }
 
 /// Letters that differ between the name that was asked for and one that exists.

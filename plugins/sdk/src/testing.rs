@@ -47,7 +47,7 @@ struct World {
     secrets: BTreeMap<String, String>,
     cache: BTreeMap<String, Vec<u8>>,
     /// Keys of what was seen at the vendor.
-    seen: Vec<String>,
+    observed: Vec<String>,
     facts: BTreeMap<String, Result<String, Fault>>,
     now_ms: u64,
     canceled_at_ms: Option<u64>,
@@ -270,7 +270,7 @@ pub fn read<P: Plugin>(
     desired: Option<Value>,
 ) -> Result<Option<Value>, Fault> {
     with(|world| {
-        for key in world.seen.drain(..) {
+        for key in world.observed.drain(..) {
             world.cache.remove(&key);
         }
     });

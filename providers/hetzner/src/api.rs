@@ -230,9 +230,9 @@ impl Api {
             let request = actions.iter().take(25).fold(self.client.get("/actions"), |request, action| {
                 request.query("id", action.id.to_string())
             });
-            let seen = actions_of(&request.json()?)?;
+            let reported = actions_of(&request.json()?)?;
             for action in &mut actions {
-                if let Some(now) = seen.iter().find(|now| now.id == action.id) {
+                if let Some(now) = reported.iter().find(|now| now.id == action.id) {
                     *action = now.clone();
                 }
             }

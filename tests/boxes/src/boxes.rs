@@ -314,8 +314,8 @@ fn furnish(root: &Path, run: &Run, number: usize, options: &Options) -> Result<(
         fs::set_permissions(&folder, fs::Permissions::from_mode(0o700))
             .map_err(|error| Failure::file(&folder, error))?;
     }
-    let shown = root.display().to_string();
-    tool(&["chroot", &shown, "chown", "-R", "ubuntu:ubuntu", "/home/ubuntu"])?;
-    let host_key = format!("{shown}/etc/ssh/ssh_host_ed25519_key");
+    let display_path = root.display().to_string();
+    tool(&["chroot", &display_path, "chown", "-R", "ubuntu:ubuntu", "/home/ubuntu"])?;
+    let host_key = format!("{display_path}/etc/ssh/ssh_host_ed25519_key");
     tool(&["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", &hostname, "-f", &host_key]).map(drop)
 }

@@ -146,11 +146,11 @@ fn make_layer(draft: &Path, below: &[PathBuf], packages: &[&str]) -> Result<(), 
         fs::create_dir_all(folder).map_err(|error| Failure::file(folder, error))?;
     }
     mount_overlay(below, draft, &work, &root)?;
-    let shown = root.display().to_string();
+    let display_path = root.display().to_string();
     let installed = tool(
         &[
             "chroot",
-            &shown,
+            &display_path,
             "sh",
             "-euc",
             "printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d
@@ -166,7 +166,7 @@ fn make_layer(draft: &Path, below: &[PathBuf], packages: &[&str]) -> Result<(), 
         .chain(packages.iter().copied())
         .collect::<Vec<_>>(),
     );
-    tool(&["umount", &shown])?;
+    tool(&["umount", &display_path])?;
     for folder in [&work, &root] {
         let _ = fs::remove_dir_all(folder);
     }

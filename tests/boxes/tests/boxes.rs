@@ -12,9 +12,9 @@ fn a_box_is_a_machine_of_its_own() {
     let boxes = Boxes::up(2, &options).unwrap();
     let (one, two) = (&boxes[0], &boxes[1]);
 
-    let seen =
+    let printed =
         boxes.ssh("box-1", "uname -n; id -un; sudo -n id -un; . /etc/os-release; echo $VERSION_ID").unwrap();
-    assert_eq!(seen.text(), "box-1\nubuntu\nroot\n26.04\n", "{}", seen.errors());
+    assert_eq!(printed.text(), "box-1\nubuntu\nroot\n26.04\n", "{}", printed.errors());
     assert_eq!(one.must("ps -o comm= -p 1; systemctl is-system-running").unwrap(), "systemd\nrunning\n");
 
     // Kernel settings and files are private.
@@ -35,9 +35,9 @@ fn a_box_is_a_machine_of_its_own() {
     // A cable of 60 ms each way: twice that for there and back, and right again.
     let link = Link { delay: Duration::from_millis(60), ..Link::default() };
     two.slow(link).unwrap();
-    let seen = one.must(&format!("ping -c3 -W5 {}", two.ipv4())).unwrap();
-    let fastest: f64 = seen.rsplit_once("mdev = ").unwrap().1.split('/').next().unwrap().parse().unwrap();
-    assert!(fastest >= 120.0, "{seen}");
+    let printed = one.must(&format!("ping -c3 -W5 {}", two.ipv4())).unwrap();
+    let fastest: f64 = printed.rsplit_once("mdev = ").unwrap().1.split('/').next().unwrap().parse().unwrap();
+    assert!(fastest >= 120.0, "{printed}");
     two.slow(Link { loss_percent: 100, ..Link::default() }).unwrap();
     assert!(!reaches(two.ipv4()));
     two.heal().unwrap();

@@ -39,9 +39,13 @@ fn agree(operator: &Operator, instance: &Value) -> Result<(), String> {
     let nodes = ask(&["get", "nodes", "-o", NODES]);
     // Where no pod is ready, Kubernetes leaves the number out.
     let workloads = ask(&["-n", "honeydue", "get", "deployments", "-o", WORKLOADS]).replace(" /", " 0/");
-    let seen: BTreeSet<String> = nodes.lines().chain(workloads.lines()).map(str::to_owned).collect();
+    let by_kubectl: BTreeSet<String> = nodes.lines().chain(workloads.lines()).map(str::to_owned).collect();
     let reported = reported(instance);
-    if reported == seen { Ok(()) } else { Err(format!("{name}: {reported:?}, and kubectl: {seen:?}")) }
+    if reported == by_kubectl {
+        Ok(())
+    } else {
+        Err(format!("{name}: {reported:?}, and kubectl: {by_kubectl:?}"))
+    }
 }
 
 /// The same lines from honey's document.

@@ -134,8 +134,8 @@ impl TestCluster {
         let operator = &self.operator;
         operator.edit("servers = 3\n", "servers = 1\n");
         operator.edit("    { address = \"server-2\", user = \"ubuntu\" },\n", "");
-        let away = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
-        operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{away}"));
+        let standby = "[instances.away]\nplugin = \"generic-ssh\"\nmachines = [{ address = \"server-2\", user = \"ubuntu\" }]\n";
+        operator.edit("    { address = \"server-3\", user = \"ubuntu\" },\n]\n", &format!("]\n\n{standby}"));
     }
 
     /// Lets pods reach the machine under the boxes. Outside nobody knows them: they come under their box's address, by
@@ -174,7 +174,7 @@ pub fn until(what: &str, mut holds: impl FnMut() -> Result<(), String>) {
     loop {
         match holds() {
             Ok(()) => return,
-            Err(seen) => assert!(started.elapsed() < PATIENCE, "waited in vain: {what}: {seen}"),
+            Err(last_error) => assert!(started.elapsed() < PATIENCE, "waited in vain: {what}: {last_error}"),
         }
         std::thread::sleep(
             (started.elapsed() / 10).clamp(Duration::from_millis(200), Duration::from_secs(1)),

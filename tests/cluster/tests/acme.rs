@@ -60,8 +60,8 @@ fn a_cluster_gets_its_certificate_from_an_authority_and_renews_it_without_honey(
         operator.honey(&["apply", "--yes"]).code(0);
         ask_for_renewal(operator);
         until("the vendor's refusal is among the events", || {
-            let told = operator.honey(&["events"]).code(0).output();
-            if told.contains("PresentError") { Ok(()) } else { Err(told) }
+            let output = operator.honey(&["events"]).code(0).output();
+            if output.contains("PresentError") { Ok(()) } else { Err(output) }
         });
         assert_eq!(world.serial(WWW).unwrap(), first);
         operator.edit(wrong, TOKEN);

@@ -67,9 +67,10 @@ fn people_are_told_that_a_second_worker_runs() {
         if found.contains("worker") { Ok(()) } else { Err(found) }
     });
     let [vmalert, alertmanager] = honey_parts::alerting().unwrap();
-    let told = serve(&alertmanager, |port| flags(1, &[("=:9093", format!("=127.0.0.1:{port}").as_str())]));
+    let notifier =
+        serve(&alertmanager, |port| flags(1, &[("=:9093", format!("=127.0.0.1:{port}").as_str())]));
     let judge = serve(&vmalert, |port| {
-        let own = [(":9093", format!(":{}", told.port)), ("=:8880", format!("=127.0.0.1:{port}"))];
+        let own = [(":9093", format!(":{}", notifier.port)), ("=:8880", format!("=127.0.0.1:{port}"))];
         let own: Vec<(&str, &str)> = own.iter().map(|(from, to)| (*from, to.as_str())).collect();
         // Figures may come late in a cluster.
         [flags(0, &own), vec!["-rule.evalDelay=0s".to_owned()]].concat()
@@ -77,10 +78,12 @@ fn people_are_told_that_a_second_worker_runs() {
 
     until("a message comes", || {
         tell_of_two();
-        let Ok(message) = messages.try_recv() else { return Err(format!("{}{}", judge.log(), told.log())) };
+        let Ok(message) = messages.try_recv() else {
+            return Err(format!("{}{}", judge.log(), notifier.log()));
+        };
         let is_whole = ["firing: WorkerNotOnce", "2 workers run, over all clusters"]
             .iter()
-            .all(|words| message.contains(words));
+            .all(|expected| message.contains(expected));
         if is_whole { Ok(()) } else { Err(message) }
     });
 }

@@ -90,9 +90,9 @@ fn shows(page: SocketAddr, version: &str) {
 }
 
 fn keeps_its_data(operator: &Operator) {
-    let redis = |words: &[&str]| {
+    let redis = |argv: &[&str]| {
         let exec = ["-n", "honeydue", "exec", "deployment/redis", "--", "redis-cli"];
-        operator.kubectl(&[&exec, words].concat())
+        operator.kubectl(&[&exec, argv].concat())
     };
     assert_eq!(redis(&["set", "kept", "yes"]).code(0).stdout.trim(), "OK");
     operator.honey(&["restart", "redis"]).code(0);

@@ -34,7 +34,7 @@ const GIVEN_UP: &str = "a failover abandoned this cluster";
 #[test]
 fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
     let shop = Shop::up();
-    let (operator, log, away) = (&shop.cluster.operator, &shop.log, shop.cluster.server(2));
+    let (operator, log, standby) = (&shop.cluster.operator, &shop.log, shop.cluster.server(2));
 
     step("the worker runs under its lease", || {
         shop.honey(&["apply", "--provider", "home", "--yes"]);
@@ -66,39 +66,39 @@ fn a_worker_that_is_cut_off_ends_before_a_failover_starts_another() {
     let ended = || log.lives().into_iter().find(|life| life.pod == pod).unwrap().last;
 
     step("its cluster is cut off, and a failover takes over", || {
-        away.cut().unwrap();
+        standby.cut().unwrap();
         let cut = now();
         // At once: only honey's waiting keeps the two apart.
-        let told = shop.honey(&["failover", "--to", "home", "--yes"]);
-        assert!(told.contains("leases"), "it says what it relies on");
-        assert!(!told.contains("honey dns swap"), "the names have moved");
+        let output = shop.honey(&["failover", "--to", "home", "--yes"]);
+        assert!(output.contains("leases"), "it says what it relies on");
+        assert!(!output.contains("honey dns swap"), "the names have moved");
         let (next, waited) = (shop.works("home"), cut + (LEASE + SPREAD).as_nanos());
         assert!(cut < ended(), "the worker went on without its cable at first");
         assert!(ended() < waited && waited < next.first, "cut at {cut}, ended at {}: {next:?}", ended());
-        away.must("systemctl is-active k3s").unwrap();
+        standby.must("systemctl is-active k3s").unwrap();
     });
     let last = ended();
 
     step("it returns as it was", || {
-        away.heal().unwrap();
-        holds(away, "the lease hears of the failover", &format!("grep '{GIVEN_UP}' {LOGS}"));
+        standby.heal().unwrap();
+        holds(standby, "the lease hears of the failover", &format!("grep '{GIVEN_UP}' {LOGS}"));
         until("the container had ended because its lease ran out", || {
-            let code = worker(away, ".status.containerStatuses[0].lastState.terminated.exitCode")?;
+            let code = worker(standby, ".status.containerStatuses[0].lastState.terminated.exitCode")?;
             if code == "75" { Ok(()) } else { Err(format!("its exit code is `{code}`")) }
         });
     });
     step("its k3s does not start anew", || {
-        away.must("systemctl restart --no-block k3s").unwrap();
-        holds(away, "k3s waits", "journalctl --unit=k3s | grep 'k3s does not start'");
+        standby.must("systemctl restart --no-block k3s").unwrap();
+        holds(standby, "k3s waits", "journalctl --unit=k3s | grep 'k3s does not start'");
     });
     step("started by force, it makes a pod in which no worker starts", || {
-        away.must("systemctl stop k3s").unwrap();
-        away.write("/usr/local/lib/honey/may-start", "#!/bin/sh\n").unwrap();
-        away.must("systemctl start --no-block k3s").unwrap();
-        holds(away, "the old pod goes", &format!("{KUBECTL} delete pod {pod} --ignore-not-found"));
-        holds(away, "a new pod is refused", &format!("grep -l '{GIVEN_UP}' {LOGS} | grep -v {pod}"));
-        holds(away, "its probe says so", &format!("{KUBECTL} get events | grep 'waits for its lease'"));
-        assert_eq!(worker(away, ".status.containerStatuses[0].ready").as_deref(), Ok("false"));
+        standby.must("systemctl stop k3s").unwrap();
+        standby.write("/usr/local/lib/honey/may-start", "#!/bin/sh\n").unwrap();
+        standby.must("systemctl start --no-block k3s").unwrap();
+        holds(standby, "the old pod goes", &format!("{KUBECTL} delete pod {pod} --ignore-not-found"));
+        holds(standby, "a new pod is refused", &format!("grep -l '{GIVEN_UP}' {LOGS} | grep -v {pod}"));
+        holds(standby, "its probe says so", &format!("{KUBECTL} get events | grep 'waits for its lease'"));
+        assert_eq!(worker(standby, ".status.containerStatuses[0].ready").as_deref(), Ok("false"));
     });
 
     shop.works("home");
@@ -132,9 +132,9 @@ impl Shop {
     /// Runs honey, which has to end well; gives back what it said.
     #[track_caller]
     fn honey(&self, arguments: &[&str]) -> String {
-        let told = self.cluster.operator.honey(arguments).code(0).output();
-        println!("$ honey {}\n{told}", arguments.join(" "));
-        told
+        let output = self.cluster.operator.honey(arguments).code(0).output();
+        println!("$ honey {}\n{output}", arguments.join(" "));
+        output
     }
 
     /// Waits until a worker of this instance ticks.
@@ -168,11 +168,11 @@ impl Drop for Shop {
         ];
         for machine in self.cluster.boxes.iter() {
             for question in &questions {
-                let said = machine.shell(question).map(|ended| ended.text() + &ended.errors());
+                let printed = machine.shell(question).map(|ended| ended.text() + &ended.errors());
                 println!(
                     "{}$ {question}\n{}",
                     machine.name(),
-                    said.unwrap_or_else(|error| error.to_string())
+                    printed.unwrap_or_else(|error| error.to_string())
                 );
             }
         }

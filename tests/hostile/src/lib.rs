@@ -159,11 +159,11 @@ impl Guest for Hostile {
         _id: Option<String>,
         _desired: Option<String>,
     ) -> Result<Option<State>, Fault> {
-        let seen = fetch();
-        log::emit(log::Level::Info, &seen.to_string(), &[]);
+        let fetched = fetch();
+        log::emit(log::Level::Info, &fetched.to_string(), &[]);
         Ok(Some(State {
             id: "seen".to_owned(),
-            attributes: seen.to_string(),
+            attributes: fetched.to_string(),
             outputs: "{}".to_owned(),
             ownership: Ownership::Ours,
         }))

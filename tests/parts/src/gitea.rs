@@ -56,9 +56,9 @@ impl Gitea {
             work.display()
         );
         std::fs::write(&settings, text)?;
-        let gitea = |words: &[&str]| {
+        let gitea = |argv: &[&str]| {
             let mut command = Command::new(&program);
-            command.arg("--config").arg(&settings).args(words);
+            command.arg("--config").arg(&settings).args(argv);
             command
         };
         answer(&mut gitea(&["migrate"]))?;

@@ -70,10 +70,10 @@ impl Container {
         // Each pod has one of its own, and an empty one.
         let lock = TempDir::new_in(self.folder.path()).unwrap();
         let here = |word: &String| {
-            let shown = |path: &Path| path.to_string_lossy().into_owned();
-            let word = word.replace("/lock", &shown(lock.path()));
-            let word = word.replace("/app/migrations", &shown(self.folder.path()));
-            word.replace("/dev/termination-log", &shown(&self.report(job)))
+            let display_path = |path: &Path| path.to_string_lossy().into_owned();
+            let word = word.replace("/lock", &display_path(lock.path()));
+            let word = word.replace("/app/migrations", &display_path(self.folder.path()));
+            word.replace("/dev/termination-log", &display_path(&self.report(job)))
         };
         let own = std::env::var_os("PATH").unwrap_or_default();
         let program = goose().unwrap().parent().unwrap().to_owned();

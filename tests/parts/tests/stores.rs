@@ -106,7 +106,7 @@ async fn a_database_and_one_behind_a_pooler() {
 }
 
 /// A way to a database that breaks once: a statement with these words is done, and its answer is lost with the connection.
-async fn breaking(database: &str, words: &'static str) -> String {
+async fn breaking(database: &str, needle: &'static str) -> String {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (database, is_broken) = (database.to_owned(), Arc::new(AtomicBool::new(false)));
@@ -122,7 +122,7 @@ async fn breaking(database: &str, words: &'static str) -> String {
                     tokio::select! {
                         read = client.read(&mut asked) => {
                             let Ok(count @ 1..) = read else { return };
-                            let has_text = String::from_utf8_lossy(&asked[..count]).contains(words);
+                            let has_text = String::from_utf8_lossy(&asked[..count]).contains(needle);
                             breaks = has_text && !is_broken.swap(true, Ordering::SeqCst);
                             database.write_all(&asked[..count]).await.unwrap();
                         }
@@ -144,7 +144,7 @@ async fn a_write_whose_answer_was_lost_is_done_once() {
     let server = Postgres::start().unwrap();
     let (url, own) =
         (server.url(), server.url().replace("postgres://postgres@", "").replace("/postgres", ""));
-    for (project, words) in [("state", "UPDATE honey_state"), ("revision", "DO NOTHING")] {
+    for (project, needle) in [("state", "UPDATE honey_state"), ("revision", "DO NOTHING")] {
         let store = |address: &str| {
             let url = Secret::new(url.replace(&own, address));
             let home = Home::Database(Database { url, project: project.to_owned() });
@@ -152,7 +152,7 @@ async fn a_write_whose_answer_was_lost_is_done_once() {
         };
         let mut state = State::empty("shop");
         store(&own).save(&mut state).await.unwrap();
-        let through = store(&breaking(&own, words).await);
+        let through = store(&breaking(&own, needle).await);
         through.save(&mut state).await.unwrap();
         let revision = Revision { instance: "a".to_owned(), number: 1, ..Revision::default() };
         through.keep_revision(revision).await.unwrap();

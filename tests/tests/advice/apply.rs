@@ -27,7 +27,7 @@ fn a_build_that_was_stopped_or_killed_is_finished() {
     scene.lab().clear_faults();
     // Whoever was killed says nothing: the next command does.
     let plan = scene.honey(&["plan", "--provider", "ovh"]);
-    assert!(plan.stderr.contains("honey apply --resume"), "{}", plan.seen());
+    assert!(plan.stderr.contains("honey apply --resume"), "{}", plan.transcript());
     let way = follow(&scene, Choice::First, scene.honey(&["apply", "--provider", "ovh", "--yes"]).ends(1));
     assert_eq!(way[0], "honey apply --resume");
     scene.honey(&["plan", "--provider", "ovh", "--detailed-exitcode"]).done();

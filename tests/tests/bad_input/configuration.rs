@@ -44,7 +44,7 @@ fn a_wrong_configuration_is_refused_with_its_place() {
         scene.write("honey.toml", text);
         let refused = scene.honey(&["plan", "--provider", "ovh"]);
         assert_outcome(&scene, name, &refused);
-        assert_eq!(refused.code, 2, "{}", refused.seen());
+        assert_eq!(refused.code, 2, "{}", refused.transcript());
     }
     assert_eq!(scene.lab().event_log().objects().iter().filter(|object| object.vendor != "ovh").count(), 0);
 }
@@ -92,7 +92,7 @@ fn secrets_that_cannot_be_used_are_named() {
     std::fs::remove_file(secret("ovh-consumer-key")).unwrap();
     for arguments in [&["plan"][..], &["apply", "--yes"]] {
         let wrong = scene.honey(arguments).ends(2);
-        assert!(!wrong.seen().contains("canary"), "{}", wrong.seen());
+        assert!(!wrong.transcript().contains("canary"), "{}", wrong.transcript());
         assert_outcome(&scene, &format!("secrets-wrong-{}", arguments[0]), &wrong);
     }
     assert_eq!(scene.lab().event_log().objects().len(), before, "nothing was made");
@@ -105,5 +105,5 @@ fn a_secret_that_others_can_read_is_a_warning() {
     std::fs::set_permissions(&path, PermissionsExt::from_mode(0o644)).unwrap();
     let warned = scene.honey(&["plan"]).done();
     assert_outcome(&scene, "secret-readable", &warned);
-    assert!(warned.stderr.contains("hetzner-token"), "{}", warned.seen());
+    assert!(warned.stderr.contains("hetzner-token"), "{}", warned.transcript());
 }

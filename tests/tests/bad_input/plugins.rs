@@ -32,16 +32,16 @@ fn another_plugin_than_the_locked_one_is_refused() {
     from_file(&scene, &altered(b"Hetzner", b"Hetznar"));
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-wrong-digest", &refused);
-    assert_eq!(refused.code, 2, "{}", refused.seen());
+    assert_eq!(refused.code, 2, "{}", refused.transcript());
     let refused = scene.honey(&["plugin", "lock", "--check"]);
     assert_outcome(&scene, "plugin-lock-check", &refused);
-    assert_eq!(refused.code, 1, "{}", refused.seen());
+    assert_eq!(refused.code, 1, "{}", refused.transcript());
     scene.honey(&["plan", "--provider", "ovh"]).done();
 
     scene.write("honey.lock", "version = 9\n");
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-lock-newer", &refused);
-    assert_ne!(refused.code, 0, "{}", refused.seen());
+    assert_ne!(refused.code, 0, "{}", refused.transcript());
 }
 
 #[test]
@@ -57,12 +57,12 @@ fn what_is_no_plugin_for_this_honey_is_refused() {
         from_file(&scene, &bytes);
         let refused = scene.honey(&["plan"]);
         assert_outcome(&scene, name, &refused);
-        assert_eq!(refused.code, 2, "{}", refused.seen());
+        assert_eq!(refused.code, 2, "{}", refused.transcript());
     }
     std::fs::remove_file(scene.folder().join("hetzner.wasm")).unwrap();
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-file-missing", &refused);
-    assert_eq!(refused.code, 2, "{}", refused.seen());
+    assert_eq!(refused.code, 2, "{}", refused.transcript());
     assert_eq!(scene.lab().call_log().answered_by("hetzner").len(), 0, "nobody was asked");
 }
 
@@ -72,13 +72,13 @@ fn a_plugin_that_asks_for_more_than_it_is_granted_is_refused() {
     scene.edit("secrets = { token = \"hetzner-token\" }\n", "");
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-without-its-secret", &refused);
-    assert_eq!(refused.code, 2, "{}", refused.seen());
+    assert_eq!(refused.code, 2, "{}", refused.transcript());
 
     scene.edit("[plugins.hetzner]\n", "[plugins.hetzner]\nsecrets = { token = \"hetzner-token\" }\n");
     let egress = format!("egress = [\"{}\"]\n", scene.lab().endpoint("hetzner"));
     scene.edit(&egress, "");
     let refused = scene.honey(&["plan"]);
     assert_outcome(&scene, "plugin-without-its-host", &refused);
-    assert_ne!(refused.code, 0, "{}", refused.seen());
+    assert_ne!(refused.code, 0, "{}", refused.transcript());
     assert_eq!(scene.lab().call_log().answered_by("hetzner").len(), 0, "nobody was asked");
 }

@@ -24,7 +24,7 @@ fn a_state_of_a_newer_version_or_a_damaged_one_is_left_alone() {
             if command == ["plan"] {
                 assert_outcome(&scene, name, &refused);
             }
-            assert_eq!(refused.code, 1, "{name}: {}", refused.seen());
+            assert_eq!(refused.code, 1, "{name}: {}", refused.transcript());
         }
         assert_eq!(scene.read(".honey/state.json"), bad, "left as it is");
     }
@@ -38,7 +38,7 @@ fn a_state_folder_that_cannot_be_written_stops_before_anything_is_made() {
     scene.write(".honey", "not a folder");
     let refused = scene.honey(&["apply", "--yes"]);
     assert_outcome(&scene, "state-folder-is-a-file", &refused);
-    assert_eq!(refused.code, 1, "{}", refused.seen());
+    assert_eq!(refused.code, 1, "{}", refused.transcript());
     std::fs::remove_file(scene.folder().join(".honey")).unwrap();
 
     scene.honey(&["plan"]).done();
@@ -52,7 +52,7 @@ fn a_state_folder_that_cannot_be_written_stops_before_anything_is_made() {
     let refused = through(&scene, "setpriv", &["--bounding-set=-all"], &["apply", "--yes"]);
     read_only(0o700);
     assert_outcome(&scene, "state-folder-read-only", &refused);
-    assert_eq!(refused.code, 1, "{}", refused.seen());
+    assert_eq!(refused.code, 1, "{}", refused.transcript());
     assert_eq!(scene.lab().event_log().created("hetzner", "ssh-key"), 0);
     scene.honey(&["apply", "--yes"]).done();
 }
@@ -65,12 +65,12 @@ fn a_disk_that_fills_up_in_the_middle_loses_nothing() {
     let script = "trap '' XFSZ; ulimit -f $1; shift; exec \"$@\"";
     let full = through(&scene, "bash", &["-c", script, "bash", "300"], &["apply", "--yes"]);
     assert_outcome(&scene, "disk-full", &full);
-    assert_eq!(full.code, 4, "{}", full.seen());
+    assert_eq!(full.code, 4, "{}", full.transcript());
     let made = scene.lab().event_log().created("hetzner", "server");
 
     let resume = scene.honey(&["apply", "--resume"]);
     if resume.code != 0 {
-        assert_eq!(made, 0, "what was made is known: {}", resume.seen());
+        assert_eq!(made, 0, "what was made is known: {}", resume.transcript());
         scene.honey(&["apply", "--yes"]).done();
     }
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);

@@ -23,7 +23,7 @@ fn refusals_are_reported_with_the_vendors_message() {
         scene.lab().inject(FaultRule::new("hetzner", effect).times(0));
         let refused = scene.honey(&["plan"]);
         assert_outcome(&scene, name, &refused);
-        assert_eq!(refused.code, 1, "{}", refused.seen());
+        assert_eq!(refused.code, 1, "{}", refused.transcript());
         scene.lab().clear_faults();
     }
     scene.honey(&["plan"]).done();
@@ -89,7 +89,7 @@ fn answers_that_are_none_are_named() {
                 scene.lab().inject(FaultRule::new("hetzner", effect).times(0));
                 let refused = scene.honey(&["plan"]);
                 assert_outcome(&scene, name, &refused);
-                assert_eq!(refused.code, 1, "{}", refused.seen());
+                assert_eq!(refused.code, 1, "{}", refused.transcript());
             });
         }
     });

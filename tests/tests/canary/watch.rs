@@ -21,12 +21,12 @@ impl Watch {
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = stop.clone();
         let thread = std::thread::spawn(move || {
-            let mut seen = BTreeSet::new();
+            let mut command_lines = BTreeSet::new();
             while !stopped.load(Ordering::Relaxed) {
-                scan(&mut seen);
+                scan(&mut command_lines);
                 std::thread::sleep(Duration::from_millis(5));
             }
-            seen
+            command_lines
         });
         Self { stop, thread }
     }
@@ -38,7 +38,7 @@ impl Watch {
     }
 }
 
-fn scan(seen: &mut BTreeSet<String>) {
+fn scan(command_lines: &mut BTreeSet<String>) {
     for process in std::fs::read_dir("/proc").into_iter().flatten().flatten() {
         let path = process.path();
         let command_line = std::fs::read(path.join("cmdline")).unwrap_or_default();
@@ -52,6 +52,6 @@ fn scan(seen: &mut BTreeSet<String>) {
         let environment = std::fs::read(path.join("environ")).unwrap_or_default();
         let environment = String::from_utf8_lossy(&environment).replace('\0', " ");
         let line = command_line.split_once(' ').map_or("", |(_, rest)| rest);
-        seen.insert(format!("{name} {line} ({environment})"));
+        command_lines.insert(format!("{name} {line} ({environment})"));
     }
 }

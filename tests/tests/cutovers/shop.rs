@@ -134,7 +134,7 @@ impl Shop {
                 let other = tempfile::tempdir().unwrap();
                 clone(scene.folder(), other.path());
                 let refused = typed(scene, other.path(), &["apply", "--yes"]);
-                assert_ne!(refused.code, 0, "production is another state's: {}", refused.seen());
+                assert_ne!(refused.code, 0, "production is another state's: {}", refused.transcript());
             }
             Meanwhile::RestoresState => {
                 fs::remove_dir_all(&state).unwrap();
@@ -171,21 +171,21 @@ impl Shop {
             Ending::Abort => &["cutover", "--abort"],
             Ending::Failover => &failover,
         };
-        let mut seen = String::new();
+        let mut transcript = String::new();
         for arguments in [first].into_iter().chain(ADVICE.into_iter().cycle()).take(COMMANDS) {
             let mut command = self.0.command(arguments);
             if story.by_colleague {
                 command.env("USER", "colleague");
             }
             let ran = Ran::of(command.output().unwrap(), arguments);
-            seen += &ran.seen();
+            transcript += &ran.transcript();
             // An instance that is dead is nobody's production. Nor is all well while honey refuses to go on.
             let may_be = |active: &&str| story.ending != Ending::Failover || *active == to;
             if let Some(active) = self.settled_at().filter(|active| ran.code == 0 && may_be(active)) {
                 return active;
             }
         }
-        panic!("seed {seed}: a dead end:\n{seen}");
+        panic!("seed {seed}: a dead end:\n{transcript}");
     }
 
     /// The instance where everything is, if it is in one place: nothing is unfinished, one worker works there and none

@@ -154,9 +154,9 @@ impl Keys {
     pub(crate) fn missing(&self, line: &str) -> (Vec<String>, usize) {
         let parts: Vec<&str> = line.split('`').collect();
         let mut wrong = Vec::new();
-        let mut seen = 0;
+        let mut checked = 0;
         let mut check = |named: &str, exists: bool| {
-            seen += 1;
+            checked += 1;
             if !exists {
                 wrong.push(named.to_owned());
             }
@@ -192,7 +192,7 @@ impl Keys {
                 check(span, self.is_known_somewhere(path[0]));
             }
         }
-        (wrong, seen)
+        (wrong, checked)
     }
 
     /// The same for a configuration path as findings name it, and as `--set` takes it.

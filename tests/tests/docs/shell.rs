@@ -120,16 +120,16 @@ impl Shell {
         process.args(["-c", &command.line]).current_dir(&self.current).env_clear().envs(&self.variables);
         let output = process.stdin(Stdio::null()).output().expect("sh runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        let seen = format!("{}{}", text(&output.stdout), text(&output.stderr));
+        let printed = format!("{}{}", text(&output.stdout), text(&output.stderr));
         let exit = output.status.code().unwrap_or(-1);
         assert_eq!(
             exit, command.exit,
-            "{place}: `{}` ended otherwise than the page says:\n{seen}",
+            "{place}: `{}` ended otherwise than the page says:\n{printed}",
             command.line
         );
         for line in &command.output {
-            let is_printed = seen.lines().any(|seen| fits(line, seen));
-            assert!(is_printed, "{place}: `{}` does not print `{line}`:\n{seen}", command.line);
+            let is_printed = printed.lines().any(|printed| fits(line, printed));
+            assert!(is_printed, "{place}: `{}` does not print `{line}`:\n{printed}", command.line);
         }
     }
 }
@@ -146,10 +146,10 @@ impl Drop for Shell {
 }
 
 /// Whether a printed line has the page's pieces, in order. Spans of blanks count as one.
-fn fits(wanted: &str, seen: &str) -> bool {
+fn fits(wanted: &str, printed: &str) -> bool {
     let plain = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let seen = plain(seen);
-    let mut rest = seen.as_str();
+    let printed = plain(printed);
+    let mut rest = printed.as_str();
     plain(wanted).split('…').map(str::trim).all(|piece| match rest.find(piece) {
         Some(at) => {
             rest = &rest[at + piece.len()..];

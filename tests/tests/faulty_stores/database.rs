@@ -73,7 +73,7 @@ async fn between(
     client.write_all(&until(&mut server, READY).await?).await?;
     loop {
         let asked = until(&mut client, SYNC).await?;
-        let says = |words: &str| asked.windows(words.len()).any(|part| part == words.as_bytes());
+        let says = |needle: &str| asked.windows(needle.len()).any(|part| part == needle.as_bytes());
         let writes = says("INSERT INTO honey_state") || says("UPDATE honey_state");
         // Lists do not ask for the content.
         let reads_one = says(", content FROM honey_state");

@@ -108,9 +108,9 @@ impl Team {
 
         let story = format!(
             "seed {seed}, {fault:?}, {work:?}\n{}\n{}\n{}",
-            worked.seen(),
-            read.seen(),
-            applied.seen()
+            worked.transcript(),
+            read.transcript(),
+            applied.transcript()
         );
         for ran in [&worked, &read, &applied] {
             assert!(says_what_is_next(ran), "nobody knows how to go on after `{}`: {story}", ran.line);
@@ -127,7 +127,12 @@ impl Team {
         if worked.code == 0 {
             let state = typed(&self.scene, self.scene.folder(), &["state", "show", "--json"]).done().json();
             let recorded = (&state["active"]["name"], &state["unfinished"]);
-            assert_eq!(recorded, (&Value::from(active), &Value::Null), "seed {seed}: {}", worked.seen());
+            assert_eq!(
+                recorded,
+                (&Value::from(active), &Value::Null),
+                "seed {seed}: {}",
+                worked.transcript()
+            );
         }
     }
 

@@ -12,13 +12,17 @@ fn releases_are_told_apart_by_their_own_words() {
     );
     let refused = project.honey(&["apply", "--yes"]);
     assert_ne!(refused.code, 0);
-    assert!(refused.stderr.contains("HNY0580") && refused.stderr.contains("fedora"), "{}", refused.seen());
+    assert!(
+        refused.stderr.contains("HNY0580") && refused.stderr.contains("fedora"),
+        "{}",
+        refused.transcript()
+    );
     for system in
         [System::Debian12, System::Debian13, System::Ubuntu2204, System::Ubuntu2404, System::Ubuntu2604]
     {
         project.server(1).write("/etc/os-release", system.os_release()).unwrap();
         let known = project.honey(&["plan"]);
-        assert_eq!(known.code, 0, "{system:?}: {}", known.seen());
+        assert_eq!(known.code, 0, "{system:?}: {}", known.transcript());
     }
 }
 

@@ -14,7 +14,7 @@ fn refused(project: &BoxedProject, expected: &str) -> Ran {
     assert!(
         ran.code != 0 && message.contains(expected) && message.contains("HNY"),
         "{expected}: {}",
-        ran.seen()
+        ran.transcript()
     );
     ran
 }
@@ -58,7 +58,7 @@ fn a_host_of_another_key_is_refused_loudly_and_gets_nothing() {
     let before = project.round_trips(1);
     server.must("cd /etc/ssh && rm ssh_host_* && ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key && systemctl restart ssh").unwrap();
     let ran = refused(&project, "another host key");
-    assert!(ran.stderr.contains("another host key"), "{}", ran.seen());
+    assert!(ran.stderr.contains("another host key"), "{}", ran.transcript());
     assert_eq!(project.round_trips(1), before, "nothing was sent");
 }
 
@@ -70,11 +70,11 @@ fn what_a_login_prints_is_neither_believed_nor_shown_raw() {
     server.must("cp /home/ubuntu/.bashrc /home/ubuntu/kept || : >/home/ubuntu/kept").unwrap();
     server.write("/home/ubuntu/.bashrc", format!("{noise}\n")).unwrap();
     let ran = project.honey(&["plan"]).done();
-    assert!(!ran.seen().contains('\u{1b}'), "{}", ran.seen());
+    assert!(!ran.transcript().contains('\u{1b}'), "{}", ran.transcript());
 
     server.write("/home/ubuntu/.bashrc", "head -c 100000000 /dev/zero | tr '\\0' x\n").unwrap();
     let ran = refused(&project, "more than honey is willing to read");
-    assert!(ran.seen().len() < 20_000);
+    assert!(ran.transcript().len() < 20_000);
     server.must("cp /home/ubuntu/kept /home/ubuntu/.bashrc").unwrap();
     project.finish().done();
 }

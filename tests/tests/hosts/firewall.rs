@@ -188,8 +188,12 @@ fn what_was_changed_by_hand_is_seen_and_fixed() {
         "rm /etc/ufw/user6.rules",
     ] {
         server.must(by_hand).unwrap();
-        let seen = project.honey(&["plan", "--detailed-exitcode"]);
-        assert!(seen.code == 3 && seen.stdout.contains("host-firewall"), "{by_hand}: {}", seen.seen());
+        let planned = project.honey(&["plan", "--detailed-exitcode"]);
+        assert!(
+            planned.code == 3 && planned.stdout.contains("host-firewall"),
+            "{by_hand}: {}",
+            planned.transcript()
+        );
         project.honey(&["apply", "--yes"]).done();
         assert_eq!((whole(&rules("iptables")), whole(&rules("ip6tables"))), before, "{by_hand}");
         let status = server.must("ufw status verbose").unwrap();

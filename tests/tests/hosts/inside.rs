@@ -15,7 +15,7 @@ fn a_full_disk_is_named_and_resumed_from() {
     let server = project.server(1);
     server.shell("fallocate -l 1G /var/filler || dd if=/dev/zero of=/var/filler bs=1M; df -h /").unwrap();
     let stopped = project.honey(&["apply", "--yes"]).ends(4);
-    assert!(stopped.stderr.contains("HNY0512"), "{}", stopped.seen());
+    assert!(stopped.stderr.contains("HNY0512"), "{}", stopped.transcript());
     server.must("rm /var/filler").unwrap();
     project.honey(&["apply", "--resume"]).done();
     project.honey(&["plan", "--detailed-exitcode"]).done();
@@ -49,7 +49,7 @@ fn packages_that_fail_half_way_are_finished_by_a_resume() {
     server.must("dpkg-divert --quiet --local --rename --add /usr/sbin/update-rc.d").unwrap();
     server.write("/usr/sbin/update-rc.d", "#!/bin/sh\necho \"not today\" >&2\nexit 1\n").unwrap();
     let stopped = project.honey(&["apply", "--yes"]).ends(4);
-    assert!(stopped.stderr.contains("HNY0513"), "{}", stopped.seen());
+    assert!(stopped.stderr.contains("HNY0513"), "{}", stopped.transcript());
     assert!(!server.must("dpkg --audit").unwrap().is_empty(), "something is left half-way");
     server
         .must(
@@ -71,7 +71,7 @@ fn a_power_cut_in_the_middle_of_a_step_is_gone_on_from() {
     let ended = apply.end();
     // A short cut is waited out; a longer one stops the run, which can be resumed.
     if ended.code != 0 {
-        assert!(ended.code == 4 && ended.stderr.contains("HNY"), "{}", ended.seen());
+        assert!(ended.code == 4 && ended.stderr.contains("HNY"), "{}", ended.transcript());
         project.honey(&["apply", "--resume"]).done();
     }
     assert!(server.must("dpkg --audit").unwrap().is_empty());

@@ -61,11 +61,11 @@ fn breaks(causes: &[Cause], again: bool) {
         // What is open ends too: the script with its session.
         server.must("pkill -KILL -u ubuntu; pkill -KILL -f '[s]udo.*sh -s'; systemctl stop holder").unwrap();
         let ended = apply.end().ends(4);
-        assert!(ended.stderr.contains(code), "{code}: {}", ended.seen());
-        assert!(ended.seen().contains("honey apply --resume"), "{}", ended.seen());
+        assert!(ended.stderr.contains(code), "{code}: {}", ended.transcript());
+        assert!(ended.transcript().contains("honey apply --resume"), "{}", ended.transcript());
         if again {
             let still = project.honey(&["apply", "--resume"]).ends(4);
-            assert!(still.stderr.contains(code), "{code}: {}", still.seen());
+            assert!(still.stderr.contains(code), "{code}: {}", still.transcript());
         }
         server.must(end).unwrap();
         project.honey(&["apply", "--resume"]).done();

@@ -58,7 +58,7 @@ fn servers_of_a_private_network_are_open_to_each_other_only_there() {
     let without: Vec<&str> = text.lines().filter(|line| !line.starts_with("network = ")).collect();
     project.write("honey.toml", &(without.join("\n") + "\n"));
     let refused = project.honey(&["plan"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0599"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0599"), "{}", refused.transcript());
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn a_network_that_the_others_are_not_in_is_reported_before_k3s_starts() {
     }
     project.configure("instances.home", "network = \"10.99.0.0/24\"");
     let refused = project.honey(&["apply", "--yes"]).ends(4);
-    assert!(refused.stderr.contains("HNY0525"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0525"), "{}", refused.transcript());
     assert!(!second.shell("test -e /etc/rancher/k3s/config.yaml").unwrap().ok());
 }
 

@@ -21,7 +21,11 @@ fn two_hosts_of_one_name_are_refused_until_one_has_another() {
     }
     let refused = project.honey(&["plan"]);
     assert_ne!(refused.code, 0);
-    assert!(refused.stderr.contains("HNY0590") && refused.stderr.contains("twin"), "{}", refused.seen());
+    assert!(
+        refused.stderr.contains("HNY0590") && refused.stderr.contains("twin"),
+        "{}",
+        refused.transcript()
+    );
     assert!(!project.server(1).shell("test -e /etc/rancher").unwrap().ok(), "nothing was begun");
 
     // honey may name them itself; a node keeps its name from then on.
@@ -34,7 +38,7 @@ fn two_hosts_of_one_name_are_refused_until_one_has_another() {
     project.honey(&["plan", "--detailed-exitcode"]).done();
     call(project.server(2), "other");
     let refused = project.honey(&["apply", "--yes"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0589"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0589"), "{}", refused.transcript());
     call(project.server(2), "boxed-home-node-2");
     project.finish().done();
     project.honey(&["plan", "--detailed-exitcode"]).done();
@@ -47,7 +51,11 @@ fn a_clock_that_is_off_by_an_hour_is_refused_until_it_is_right() {
     server.write("/usr/local/bin/date", "#!/bin/sh\nexec faketime -f -1h /usr/bin/date \"$@\"\n").unwrap();
     server.must("chmod 755 /usr/local/bin/date").unwrap();
     let refused = project.honey(&["apply", "--yes"]).ends(4);
-    assert!(refused.stderr.contains("HNY0593") && refused.stderr.contains("behind"), "{}", refused.seen());
+    assert!(
+        refused.stderr.contains("HNY0593") && refused.stderr.contains("behind"),
+        "{}",
+        refused.transcript()
+    );
     assert!(!server.shell("test -e /etc/rancher").unwrap().ok(), "no k3s before its clock is right");
     server.must("rm /usr/local/bin/date").unwrap();
     project.honey(&["apply", "--resume"]).done();
@@ -60,15 +68,15 @@ fn a_k3s_or_an_agent_of_somebody_else_is_left_alone() {
     let server = project.server(1);
     server.write("/etc/systemd/system/k3s-agent.service", "[Service]\nExecStart=/bin/sleep 1000\n").unwrap();
     let refused = project.honey(&["apply", "--yes"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0204"), "{}", refused.seen());
-    assert!(refused.stderr.contains("k3s-agent-uninstall.sh"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0204"), "{}", refused.transcript());
+    assert!(refused.stderr.contains("k3s-agent-uninstall.sh"), "{}", refused.transcript());
     server.must("rm /etc/systemd/system/k3s-agent.service").unwrap();
 
     let data = "/var/lib/rancher/k3s/server/db/etcd/member/theirs";
     server.must(&format!("mkdir -p {} && echo data >{data}", data.rsplit_once('/').unwrap().0)).unwrap();
     let refused = project.honey(&["apply", "--yes"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0204"), "{}", refused.seen());
-    assert!(refused.stderr.contains("that honey did not set up"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0204"), "{}", refused.transcript());
+    assert!(refused.stderr.contains("that honey did not set up"), "{}", refused.transcript());
     assert_eq!(server.must(&format!("cat {data}")).unwrap().trim(), "data");
     server.must("rm -r /var/lib/rancher").unwrap();
     project.honey(&["apply", "--yes"]).done();
@@ -91,7 +99,7 @@ fn machines_keep_their_places() {
     // Two go, and the one that is left would take the first one's place.
     project.write("honey.toml", &text.replace(&all, &listed(2)).replace("servers = 3", "servers = 1"));
     let refused = project.honey(&["plan"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0207"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0207"), "{}", refused.transcript());
     project.write("honey.toml", &text);
     project.honey(&["plan", "--detailed-exitcode"]).done();
 }

@@ -56,7 +56,7 @@ fn agents_join_with_their_labels_and_leave_drained() {
     scene.edit("agents = 2\n", "agents = 1\n");
     assert_eq!(listed(&scene)["nodes"][4]["name"], "agent-2", "it is ours still");
     let asked = scene.honey(&["apply", "--yes"]).ends(1);
-    assert!(asked.stderr.contains("HNY0207"), "{}", asked.seen());
+    assert!(asked.stderr.contains("HNY0207"), "{}", asked.transcript());
     scene.honey(&["apply", "--yes", "--allow-destroy", "hetzner/k3s-agent/agent-2"]).done();
     assert_eq!((nodes(&scene).len(), machines(&scene)), (4, 4), "no node and no machine is left behind");
     assert_eq!(scene.workers(), ["hetzner"]);

@@ -6,7 +6,7 @@ use honey_tests::scene::Scene;
 fn production_elsewhere_is_left_alone_until_it_is_moved() {
     let scene = Scene::start();
     let applied = scene.honey(&["apply", "--as-standby", "--yes"]).done();
-    assert!(applied.seen().contains("production runs outside of honey"), "{}", applied.seen());
+    assert!(applied.transcript().contains("production runs outside of honey"), "{}", applied.transcript());
     assert!(scene.workers().is_empty(), "{:?}", scene.workers());
     assert!(scene.records().is_empty(), "{:?}", scene.records());
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
@@ -16,13 +16,17 @@ fn production_elsewhere_is_left_alone_until_it_is_moved() {
     scene.honey(&["apply", "--yes"]).done();
     assert!(scene.workers().is_empty());
     let refused = scene.honey(&["cutover", "--to", "hetzner", "--yes"]);
-    assert!(refused.code != 0, "{}", refused.seen());
-    assert!(refused.seen().contains("honey state recover --active hetzner"), "{}", refused.seen());
+    assert!(refused.code != 0, "{}", refused.transcript());
+    assert!(
+        refused.transcript().contains("honey state recover --active hetzner"),
+        "{}",
+        refused.transcript()
+    );
 
     scene.honey(&["state", "recover", "--active", "hetzner", "--yes"]).done();
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(scene.workers(), ["hetzner"]);
     assert!(scene.records().values().all(|values| *values == scene.addresses("hetzner")));
     let late = scene.honey(&["apply", "--as-standby", "--yes"]);
-    assert!(late.code != 0 && late.seen().contains("HNY0863"), "{}", late.seen());
+    assert!(late.code != 0 && late.transcript().contains("HNY0863"), "{}", late.transcript());
 }

@@ -30,8 +30,8 @@ const REFUSED: [(&str, u16, &str, &str); 4] = [
 ];
 
 /// Whether a run says these words, wherever its lines are broken.
-fn says(ran: &Ran, words: &str) -> bool {
-    ran.seen().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+fn says(ran: &Ran, expected: &str) -> bool {
+    ran.transcript().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ").contains(expected)
 }
 
 fn names(api: &SimulatedCluster, group: &str, plural: &str) -> Vec<String> {
@@ -48,7 +48,11 @@ fn what_the_api_does_not_take_is_explained_and_comes_with_the_resume() {
     let large = SETTINGS.replace("blue", &"x".repeat((1 << 20) + 1)).replace("settings", "large");
     scene.write("k8s/large.yaml", large);
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
-    assert!(refused.seen().contains("HNY0608") && refused.seen().contains("Too long"), "{}", refused.seen());
+    assert!(
+        refused.transcript().contains("HNY0608") && refused.transcript().contains("Too long"),
+        "{}",
+        refused.transcript()
+    );
     std::fs::remove_file(scene.folder().join("k8s/large.yaml")).unwrap();
 
     for (name, status, message, _) in REFUSED {
@@ -71,9 +75,9 @@ fn what_the_api_does_not_take_is_explained_and_comes_with_the_resume() {
 
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
     for code in REFUSED.map(|(_, _, _, code)| code).into_iter().chain(["HNY0616"]) {
-        assert!(stopped.seen().contains(code), "{code}: {}", stopped.seen());
+        assert!(stopped.transcript().contains(code), "{code}: {}", stopped.transcript());
     }
-    assert!(says(&stopped, "a webhook refuses the object"), "{}", stopped.seen());
+    assert!(says(&stopped, "a webhook refuses the object"), "{}", stopped.transcript());
     api.clear_scripts();
     scene.until("the namespace is gone", || !names(&api, "", "namespaces").contains(&"other".to_owned()));
     api.write_as("somebody", &other).unwrap();
@@ -121,8 +125,8 @@ fn an_image_that_cannot_be_pulled_and_a_job_that_hangs_are_explained_while_the_o
     api.script_container("web:2", ContainerFault::ImageMissing);
     scene.write("k8s/app.yaml", second_version(40));
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
-    for words in ["HNY0610", "Failed to pull image", "the pod of the version before still serves"] {
-        assert!(stopped.seen().contains(words), "{words}: {}", stopped.seen());
+    for expected in ["HNY0610", "Failed to pull image", "the pod of the version before still serves"] {
+        assert!(stopped.transcript().contains(expected), "{expected}: {}", stopped.transcript());
     }
     api.clear_scripts();
     scene.until("the image is pulled", || web(&api).1);
@@ -131,7 +135,7 @@ fn an_image_that_cannot_be_pulled_and_a_job_that_hangs_are_explained_while_the_o
     scene.write("k8s/import.yaml", IMPORT);
     api.script_job("import", JobFault::Hang);
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
-    assert!(stopped.seen().contains("DeadlineExceeded"), "{}", stopped.seen());
+    assert!(stopped.transcript().contains("DeadlineExceeded"), "{}", stopped.transcript());
     api.clear_scripts();
     scene.honey(&["apply", "--resume"]).done();
     scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -145,8 +149,8 @@ fn a_pod_that_never_becomes_ready_is_explained_while_the_old_version_serves() {
     api.script_container("web:2", ContainerFault::NeverReady);
     scene.write("k8s/app.yaml", second_version(40));
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
-    for words in ["HNY0610", "Readiness probe failed", "the pod of the version before still serves"] {
-        assert!(says(&stopped, words), "{words}: {}", stopped.seen());
+    for expected in ["HNY0610", "Readiness probe failed", "the pod of the version before still serves"] {
+        assert!(says(&stopped, expected), "{expected}: {}", stopped.transcript());
     }
     api.clear_scripts();
     scene.until("the pod is ready", || web(&api).1);
@@ -173,8 +177,8 @@ fn credentials_that_expire_in_the_middle_of_a_deploy_stop_it_until_the_resume() 
         after_effect: false,
     });
     let stopped = apply.end().ends(4);
-    for words in ["HNY0602", "have expired"] {
-        assert!(says(&stopped, words), "{words}: {}", stopped.seen());
+    for expected in ["HNY0602", "have expired"] {
+        assert!(says(&stopped, expected), "{expected}: {}", stopped.transcript());
     }
     api.clear_scripts();
     scene.honey(&["apply", "--resume"]).done();
@@ -209,7 +213,11 @@ fn a_registry_that_is_down_is_reported_before_anything_is_made() {
     let scene = Scene::start();
     scene.lab().inject(FaultRule::new("gitea", Effect::status(503)).times(0));
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
-    assert!(refused.seen().contains("gitea") && refused.seen().contains("503"), "{}", refused.seen());
+    assert!(
+        refused.transcript().contains("gitea") && refused.transcript().contains("503"),
+        "{}",
+        refused.transcript()
+    );
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
     scene.lab().clear_faults();
     scene.honey(&["plan"]).done();

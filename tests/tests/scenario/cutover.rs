@@ -13,7 +13,7 @@ fn a_failed_move_of_the_names_goes_back_by_itself() {
     scene.settings().bind(|| insta::assert_snapshot!("cutover-goes-back", back.outcome()));
     let text =
         "cutover hetzner → ovh: went back, hetzner is active\nbecause swap failed (cloudflare-dns::10000)\n";
-    assert!(back.stdout.contains(text), "{}", back.seen());
+    assert!(back.stdout.contains(text), "{}", back.transcript());
     assert_eq!(scene.workers(), ["hetzner"], "the worker runs at the source again");
     assert_eq!(scene.records(), names);
     let status = scene.honey(&["status", "--json"]).done().json();
@@ -76,7 +76,7 @@ fn a_cutover_that_is_stopped_goes_back_to_the_end() {
     // Sooner or later than the names begin to move: either way it goes back.
     scene.lab().clear_faults();
     let stopped = cutover.end();
-    assert!(stopped.stderr.contains("going back to `hetzner`"), "{}", stopped.seen());
+    assert!(stopped.stderr.contains("going back to `hetzner`"), "{}", stopped.transcript());
     scene.until("the worker runs at the source again", || scene.workers() == ["hetzner"]);
     scene.honey(&["status"]).done();
     scene.call_log_is_clean();

@@ -27,7 +27,7 @@ pub(crate) fn refused(scene: &Scene, arguments: &[&str], code: &str) {
     let (names, workers) = (scene.records(), scene.workers());
     for command in [&["plan"][..], &["apply", "--yes"]] {
         let ran = scene.honey(&[command, arguments].concat()).ends(1);
-        assert!(ran.stderr.contains(code), "{}", ran.seen());
+        assert!(ran.stderr.contains(code), "{}", ran.transcript());
     }
     assert_eq!((scene.records(), scene.workers()), (names, workers), "nothing was changed");
 }
@@ -44,7 +44,7 @@ fn a_silent_standby_holds_up_a_start_and_no_ordinary_deploy() {
     scene.until("the worker is gone", || scene.workers().is_empty());
     refused(&scene, &[], "HNY0872");
     let unknown = scene.honey(&["apply", "--yes", "--confirm-off", "nowhere"]);
-    assert!(unknown.stderr.contains("HNY0180"), "{}", unknown.seen());
+    assert!(unknown.stderr.contains("HNY0180"), "{}", unknown.transcript());
     scene.honey(&["apply", "--yes", "--confirm-off", "ovh"]).done();
     assert_eq!(scene.workers(), ["hetzner"]);
 }
@@ -84,12 +84,12 @@ fn a_cutover_that_somebody_else_recovered_from_has_a_way_out() {
     let names = scene.records();
     for way in ["--resume", "--abort"] {
         let refused = scene.honey(&["cutover", way]).ends(1);
-        assert!(refused.stderr.contains("HNY0870"), "{}", refused.seen());
-        assert!(refused.stderr.contains("honey state recover"), "{}", refused.seen());
+        assert!(refused.stderr.contains("HNY0870"), "{}", refused.transcript());
+        assert!(refused.stderr.contains("honey state recover"), "{}", refused.transcript());
     }
     assert_eq!(scene.records(), names);
     let recovered = scene.honey(&["state", "recover", "--yes"]).done();
-    assert!(recovered.stderr.contains("is set aside"), "{}", recovered.seen());
+    assert!(recovered.stderr.contains("is set aside"), "{}", recovered.transcript());
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.call_log_is_clean();
@@ -122,7 +122,7 @@ fn a_worker_that_the_state_does_not_know_ends_before_another_starts() {
     scene.until("the old one runs", || scene.workers() == ["hetzner"]);
 
     let part = scene.honey(&["apply", "--yes", "--only", "hetzner/kube/honeydue/Deployment/worker"]).ends(1);
-    assert!(part.stderr.contains("HNY0878"), "{}", part.seen());
+    assert!(part.stderr.contains("HNY0878"), "{}", part.transcript());
     let plan = scene.honey(&["plan", "--json"]).done().json();
     let wave = |name: &str| {
         let operations = plan["operations"].as_array().unwrap();

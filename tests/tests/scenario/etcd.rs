@@ -50,12 +50,12 @@ fn what_was_there_before_the_snapshot_is_there_after_quorum_was_lost() {
         scene.block_on(scene.lab().world().power_machine(&machine.id, false)).unwrap();
     }
     let listed = scene.honey(&["node", "list"]).done();
-    assert!(listed.stdout.contains("no majority"), "{}", listed.seen());
+    assert!(listed.stdout.contains("no majority"), "{}", listed.transcript());
     let snapshots = scene.honey(&["etcd", "list"]).done();
     assert!(
         snapshots.stdout.contains(&snapshot) && snapshots.stderr.contains("HNY0596"),
         "{}",
-        snapshots.seen()
+        snapshots.transcript()
     );
 
     let confirm = ["--confirm", "honeydue-hetzner"];
@@ -63,19 +63,23 @@ fn what_was_there_before_the_snapshot_is_there_after_quorum_was_lost() {
     assert!(
         silent.stderr.contains("HNY0856") && silent.stderr.contains("--without node-2"),
         "{}",
-        silent.seen()
+        silent.transcript()
     );
     let without = ["--without", "node-2", "--without", "node-3"];
     let unknown = scene.honey(&[&["etcd", "restore", "nothing"][..], &without, &confirm].concat()).ends(2);
-    assert!(unknown.stderr.contains("HNY0915") && unknown.stderr.contains(&snapshot), "{}", unknown.seen());
+    assert!(
+        unknown.stderr.contains("HNY0915") && unknown.stderr.contains(&snapshot),
+        "{}",
+        unknown.transcript()
+    );
     let plan = scene.honey(&[&["etcd", "restore", &snapshot, "--plan-only"][..], &without].concat()).done();
     assert!(
         plan.stdout.contains("is lost") && plan.stdout.contains("node-2 is abandoned"),
         "{}",
-        plan.seen()
+        plan.transcript()
     );
     let unconfirmed = scene.honey(&[&["etcd", "restore", &snapshot][..], &without].concat()).ends(2);
-    assert!(unconfirmed.stderr.contains("HNY0902"), "{}", unconfirmed.seen());
+    assert!(unconfirmed.stderr.contains("HNY0902"), "{}", unconfirmed.transcript());
 
     let done = scene
         .honey(&[&["etcd", "restore", &snapshot, "--json"][..], &without, &confirm].concat())
@@ -88,7 +92,7 @@ fn what_was_there_before_the_snapshot_is_there_after_quorum_was_lost() {
     // The two that were abandoned come back as new members.
     let both = ["node", "replace", "node-2", "node-3", "--confirm", "node-2,node-3"];
     let replaced = scene.honey(&both);
-    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.seen());
+    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.transcript());
     scene.honey(&["apply", "--yes"]).done();
     let lines = scene.honey(&["node", "list", "--json"]).done().json();
     assert_eq!(lines["voters"], 3, "{lines}");
@@ -111,15 +115,15 @@ fn a_restore_that_is_killed_is_finished_by_the_same_command() {
         BoxFault::K3sFails { times: 1, message: "level=fatal msg=\"no space left on device\"".into() }
     ));
     let failed = scene.honey(&arguments).ends(4);
-    assert!(failed.stderr.contains("honey etcd restore"), "{}", failed.seen());
+    assert!(failed.stderr.contains("honey etcd restore"), "{}", failed.transcript());
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
     assert!(
         refused.stderr.contains("HNY0383") && refused.stderr.contains("honey etcd restore"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
     let abandoned = scene.honey(&["apply", "--abandon"]).ends(1);
-    assert!(abandoned.stderr.contains("HNY0384"), "{}", abandoned.seen());
+    assert!(abandoned.stderr.contains("HNY0384"), "{}", abandoned.transcript());
     let killed = scene.begin(&arguments);
     scene.until("the second server joins", || {
         let found = scene.block_on(scene.lab().boxes().clusters().members());
@@ -158,7 +162,7 @@ fn a_standby_restored_from_its_active_days_starts_no_worker() {
     assert_eq!(scene.workers(), ["ovh"]);
 
     let plan = scene.honey(&["etcd", "restore", &snapshot, "--provider", "hetzner", "--plan-only"]).done();
-    assert!(plan.stdout.contains("singletons go to 0"), "{}", plan.seen());
+    assert!(plan.stdout.contains("singletons go to 0"), "{}", plan.transcript());
     let done = scene
         .honey(&[
             "etcd",

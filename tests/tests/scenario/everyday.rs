@@ -14,12 +14,12 @@ use crate::own_stack::{APPLICATION, SETTINGS, WORKER, project, shop};
 fn a_workload_is_restarted_and_scaled_and_a_singleton_is_never_two() {
     let scene = applied();
     let restarted = scene.honey(&["restart", "web", "Deployment/worker"]).done();
-    assert!(restarted.stdout.contains("deployment/web, deployment/worker"), "{}", restarted.seen());
+    assert!(restarted.stdout.contains("deployment/web, deployment/worker"), "{}", restarted.transcript());
     assert_eq!(scene.workers().len(), 1);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
 
     let refused = scene.honey(&["scale", "worker", "2"]).ends(1);
-    assert!(refused.stderr.contains("HNY0801"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0801"), "{}", refused.transcript());
     scene.honey(&["scale", "web", "5"]).done();
     let history = scene.honey(&["history", "--last", "3", "--json"]).done().json();
     let noted = |number: usize| {
@@ -35,11 +35,11 @@ fn a_workload_is_restarted_and_scaled_and_a_singleton_is_never_two() {
     assert!(
         unknown.stderr.contains("there are: ") && unknown.stderr.contains("worker"),
         "{}",
-        unknown.seen()
+        unknown.transcript()
     );
     // The lab's machines have a shell and no programs: it answers, so the login works.
     let login = scene.honey(&["ssh", "node-2", "--", "uptime"]).ends(127);
-    assert!(login.stderr.contains("uptime: not found"), "{}", login.seen());
+    assert!(login.stderr.contains("uptime: not found"), "{}", login.transcript());
     scene.call_log_is_clean();
 }
 
@@ -100,7 +100,7 @@ fn the_history_says_who_did_what_and_how_it_ended() {
     ];
     assert_eq!(summaries, expected);
     let page = scene.honey(&["history", "--markdown", "--last", "1"]).done();
-    assert!(page.stdout.contains("| node drain | ovh | done |"), "{}", page.seen());
+    assert!(page.stdout.contains("| node drain | ovh | done |"), "{}", page.transcript());
 }
 
 const BUDGET: &str = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: { name: web }\n\
@@ -138,12 +138,12 @@ fn verify_holds_where_the_application_answers_and_says_where_it_does_not() {
 
     scene.cluster("hetzner").delete("policy", "poddisruptionbudgets", "shop", "web", &json!({}));
     let refused = scene.honey(&["verify"]).ends(5);
-    assert!(refused.stdout.contains("PodDisruptionBudget/web"), "{}", refused.seen());
+    assert!(refused.stdout.contains("PodDisruptionBudget/web"), "{}", refused.transcript());
     scene.honey(&["apply", "--yes"]).done();
 
     drop(listener);
     let refused = scene.honey(&["verify"]).ends(5);
-    assert!(refused.seen().contains("refused"), "{}", refused.seen());
+    assert!(refused.transcript().contains("refused"), "{}", refused.transcript());
     let status = scene.honey(&["status", "--json"]).ends(1).json();
     assert_eq!(status["alarms"][0]["check"], address.to_string(), "{status}");
 }

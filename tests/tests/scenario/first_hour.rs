@@ -75,10 +75,10 @@ fn begins(scene: &Scene, provider: &str, machines: &str) {
         .done();
     for (variable, _) in variables(provider) {
         assert!(own.read("honey.toml").contains(variable));
-        assert!(!written.stdout.contains(variable), "it is set: {}", written.seen());
+        assert!(!written.stdout.contains(variable), "it is set: {}", written.transcript());
     }
     let priced = written.stdout.contains("cpx22 in fsn1") && written.stdout.contains("EUR per month");
-    assert_eq!(priced, provider == "hetzner", "{}", written.seen());
+    assert_eq!(priced, provider == "hetzner", "{}", written.transcript());
     let ignored = own.read(".gitignore");
     assert!(ignored.contains("/.honey/\n") && ignored.contains("/secrets/\n"), "{ignored}");
     own.honey(&["validate"]).done();
@@ -87,7 +87,7 @@ fn begins(scene: &Scene, provider: &str, machines: &str) {
     let made = operations.iter().filter(|one| one["kind"] == "machine");
     assert_eq!(made.count(), 3, "{planned:#}");
     let well = own.in_the_lab(&["doctor"]).done();
-    assert!(!well.stdout.contains(['✗', '!']), "{}", well.seen());
+    assert!(!well.stdout.contains(['✗', '!']), "{}", well.transcript());
     assert!(
         own.read("honey.toml").contains(".ssh/lab\""),
         "a key that ssh does not offer by itself is named"
@@ -119,9 +119,9 @@ fn a_missing_key_is_named_as_that() {
     let own = Newcomer::new(&scene, "hetzner");
     std::fs::remove_dir_all(own.folder.path().join(".ssh")).unwrap();
     let written = own.in_the_lab(&["init", "--provider", "hetzner"]).done();
-    assert!(written.stdout.contains("you have no ssh key"), "{}", written.seen());
+    assert!(written.stdout.contains("you have no ssh key"), "{}", written.transcript());
     let refused = own.in_the_lab(&["plan"]).ends(2);
-    assert!(refused.stderr.contains("there is no public ssh key at"), "{}", refused.seen());
+    assert!(refused.stderr.contains("there is no public ssh key at"), "{}", refused.transcript());
 }
 
 /// Nothing is wrong in the lab, and nothing is changed there by looking.
@@ -170,7 +170,7 @@ fn the_doctor_names_each_thing_that_is_wrong_and_what_to_do() {
         "✓ cloudflare-dns",
         "2 failed",
     ] {
-        assert!(page.stdout.contains(line), "{line}\n{}", page.seen());
+        assert!(page.stdout.contains(line), "{line}\n{}", page.transcript());
     }
 }
 
@@ -184,7 +184,7 @@ fn a_configuration_is_validated_without_tokens_and_without_a_network() {
     scene.edit("size = ", "siez = ");
     scene.edit("bucket = \"${shared.uploads.id}\"", "bucket = \"${shared.uplods.id}\"");
     let refused = scene.honey(&["validate"]).ends(2);
-    assert!(refused.stderr.contains("siez") || refused.stderr.contains("uplods"), "{}", refused.seen());
+    assert!(refused.stderr.contains("siez") || refused.stderr.contains("uplods"), "{}", refused.transcript());
     assert_eq!(scene.lab().call_log().answered().len(), before, "somebody was asked");
     assert!(!scene.folder().join(".honey").exists());
 }

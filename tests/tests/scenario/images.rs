@@ -91,11 +91,11 @@ fn an_image_that_is_not_there_is_named_with_everything_that_wants_it() {
     for word in
         ["HNY0682", "honeydue-api:9.9.9", "Deployment/api containers[api].image", "containers[migrate].image"]
     {
-        assert!(refused.seen().contains(word), "{word}: {}", refused.seen());
+        assert!(refused.transcript().contains(word), "{word}: {}", refused.transcript());
     }
     let digest = format!("{API}@sha256:{}", "a".repeat(64));
     scene.edit(&format!("{API}:9.9.9"), &digest);
-    let refused = scene.honey(&["plan", "--json"]).ends(1).seen();
+    let refused = scene.honey(&["plan", "--json"]).ends(1).transcript();
     assert!(refused.contains("HNY0682") && refused.contains(&digest), "{refused}");
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
 }
@@ -119,7 +119,7 @@ fn with_any_registry() -> Scene {
 #[test]
 fn any_registry_is_signed_in_to() {
     let scene = with_any_registry();
-    let plan = scene.honey(&["plan", "--json"]).done().seen();
+    let plan = scene.honey(&["plan", "--json"]).done().transcript();
     assert!(plan.contains(&format!("{API}@sha256:")), "{plan}");
 }
 
@@ -129,9 +129,9 @@ fn a_plan_names_the_image_that_a_tag_has_left_where_no_plugin_keeps_it() {
     scene.honey(&["apply", "--yes"]).done();
     let old = honey_model::image::short(&images(&scene, "hetzner")["api"]);
     push(&scene, "latest", "amd64");
-    let plan = scene.honey(&["plan", "--json"]).done().seen();
-    for words in ["HNY0660", &format!("has moved on from {old}"), "revision 1 of `hetzner`"] {
-        assert!(plan.contains(words), "{words}: {plan}");
+    let plan = scene.honey(&["plan", "--json"]).done().transcript();
+    for expected in ["HNY0660", &format!("has moved on from {old}"), "revision 1 of `hetzner`"] {
+        assert!(plan.contains(expected), "{expected}: {plan}");
     }
 }
 
@@ -148,7 +148,7 @@ fn the_account_of_a_registry_is_all_that_its_private_images_need() {
     registry.insert("mirrors".to_owned(), vec!["https://mirror.example"].into());
     scene.write("honey.toml", toml::to_string(&configuration).unwrap());
     let applied = scene.honey(&["apply", "--yes"]).done();
-    assert!(!applied.stderr.contains("HNY0648"), "{}", applied.seen());
+    assert!(!applied.stderr.contains("HNY0648"), "{}", applied.transcript());
 
     let token = scene.read(".honey/secrets/gitea.honeydue-pull");
     let cluster = cluster(&scene, "hetzner");
@@ -170,7 +170,7 @@ fn the_account_of_a_registry_is_all_that_its_private_images_need() {
         let auth = json!({ "username": "admin", "password": token });
         assert_eq!(file["configs"]["gitea.treytartt.com"]["auth"], auth);
     }
-    for text in [scene.read(".honey/state.json"), applied.seen()] {
+    for text in [scene.read(".honey/state.json"), applied.transcript()] {
         assert!(!text.contains(&token), "{text}");
     }
     scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -218,7 +218,7 @@ fn an_image_that_was_built_on_an_arm_laptop_is_refused_before_anything_is_made()
     scene.edit(&format!("{API}:amd64"), &format!("{API}:arm64"));
     let refused = scene.honey(&["plan", "--json"]).ends(1);
     for word in ["HNY0691", "honeydue-api:arm64", "linux/arm64", "Deployment/api containers[api].image"] {
-        assert!(refused.seen().contains(word), "{word}: {}", refused.seen());
+        assert!(refused.transcript().contains(word), "{word}: {}", refused.transcript());
     }
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 0);
     scene.call_log_is_clean();
@@ -238,7 +238,7 @@ fn a_standby_follows_the_active_instance_and_migrates_nothing() {
     assert!(
         planned.stderr.contains("HNY0683") && planned.stderr.contains("honey apply --provider hetzner"),
         "{}",
-        planned.seen()
+        planned.transcript()
     );
     scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
     assert_eq!(images(&scene, "ovh"), old);
@@ -267,7 +267,7 @@ fn an_image_that_was_pushed_by_others_is_deployed_by_its_digest() {
     push(&scene, "build-7", "amd64");
     let before = scene.read("honey.toml");
     for (image, tag, code) in [("api", "build-8", "HNY0682"), ("apo", "build-7", "HNY0117")] {
-        let refused = scene.honey(&["build", image, "--skip-build", "--tag", tag, "--json"]).seen();
+        let refused = scene.honey(&["build", image, "--skip-build", "--tag", tag, "--json"]).transcript();
         assert!(refused.contains(code) && scene.read("honey.toml") == before, "{refused}");
     }
     let pinned = scene.honey(&["build", "api", "--skip-build", "--tag", "build-7", "--json"]).done().json();
@@ -290,19 +290,23 @@ fn an_image_whose_tag_has_moved_on_still_builds_a_standby_and_comes_back() {
     push(&scene, "latest", "amd64");
     assert_eq!(at_registry(&scene, "HEAD", &manifest, None), 200, "a new node can pull it");
     let standby = scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
-    assert!(!standby.stderr.contains("HNY0660"), "{}", standby.seen());
+    assert!(!standby.stderr.contains("HNY0660"), "{}", standby.transcript());
     assert_eq!(images(&scene, "ovh"), old);
 
     scene.honey(&["apply", "--yes"]).done();
     assert_ne!(images(&scene, "hetzner")["api"], old["api"]);
     let back = scene.honey(&["rollback", "--yes"]).done();
-    assert!(!back.stderr.contains("HNY0660"), "{}", back.seen());
+    assert!(!back.stderr.contains("HNY0660"), "{}", back.transcript());
     assert_eq!(images(&scene, "hetzner"), old);
 
     // Against somebody who tidies up by hand nothing helps, but it is said.
     assert_eq!(at_registry(&scene, "DELETE", &manifest, None), 202);
     let plan = scene.honey(&["plan", "--provider", "ovh"]).done();
-    assert!(plan.stderr.contains("HNY0660") && plan.stderr.contains("honeydue-api@"), "{}", plan.seen());
+    assert!(
+        plan.stderr.contains("HNY0660") && plan.stderr.contains("honeydue-api@"),
+        "{}",
+        plan.transcript()
+    );
     scene.call_log_is_clean();
 }
 
@@ -313,7 +317,7 @@ fn a_standby_gets_ahead_only_when_asked_to() {
     scene.edit(&format!("{API}:latest"), &format!("{API}:1.5.0"));
     let ahead = ["plan", "--provider", "ovh", "--ahead-of-active", "-o", "ahead.plan"];
     let planned = scene.honey(&ahead).done();
-    assert!(planned.stderr.contains("HNY0684"), "{}", planned.seen());
+    assert!(planned.stderr.contains("HNY0684"), "{}", planned.transcript());
     // The saved plan carries the decision: it is checked and verified by it.
     scene.honey(&["apply", "ahead.plan"]).done();
     assert_ne!(images(&scene, "ovh")["api"], old["api"]);
@@ -321,8 +325,8 @@ fn a_standby_gets_ahead_only_when_asked_to() {
     assert_eq!(migrations(&scene, "ovh"), [""; 0]);
     scene.honey(&["plan", "--provider", "ovh", "--ahead-of-active", "--detailed-exitcode"]).done();
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]);
-    assert_ne!(refused.code, 0, "{}", refused.seen());
-    assert!(refused.seen().contains("Deployment/api"), "{}", refused.seen());
+    assert_ne!(refused.code, 0, "{}", refused.transcript());
+    assert!(refused.transcript().contains("Deployment/api"), "{}", refused.transcript());
 
     scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
     assert_eq!(images(&scene, "ovh"), old, "without the flag it follows again");

@@ -26,15 +26,15 @@ fn ctrl_c_ends_with_what_is_in_flight_recorded_and_resume_goes_on() {
     scene.until("a server is made", || scene.lab().event_log().created("hetzner", "server") > 0);
     apply.signal("INT");
     let stopped = apply.end().ends(4);
-    assert!(stopped.seen().contains("honey apply --resume"), "{}", stopped.seen());
+    assert!(stopped.transcript().contains("honey apply --resume"), "{}", stopped.transcript());
     let status = scene.honey(&["status"]).ends(1);
-    assert!(status.seen().contains("apply-"), "the unfinished run is shown: {}", status.seen());
+    assert!(status.transcript().contains("apply-"), "the unfinished run is shown: {}", status.transcript());
 
     for refused in
         [&["apply", "--yes"][..], &["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner"]]
     {
         let refused = scene.honey(refused).ends(1);
-        assert!(refused.stderr.contains("HNY0383"), "{}", refused.seen());
+        assert!(refused.stderr.contains("HNY0383"), "{}", refused.transcript());
     }
     let refused = scene.honey(&["apply", "--yes"]);
     scene.settings().bind(|| insta::assert_snapshot!("unfinished-run", refused.outcome()));
@@ -63,7 +63,7 @@ fn a_journal_cut_in_the_middle_of_a_record_is_gone_on_with() {
     std::fs::write(&path, &bytes[..bytes.len() - 7]).unwrap();
 
     let resumed = scene.honey(&["apply", "--resume"]).done();
-    assert!(resumed.seen().contains("cut short"), "{}", resumed.seen());
+    assert!(resumed.transcript().contains("cut short"), "{}", resumed.transcript());
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
     scene.is_settled();
 }
@@ -129,7 +129,7 @@ fn the_second_honey_is_told_who_holds_the_lock() {
     scene.settings().bind(|| insta::assert_snapshot!("locked", second.outcome()));
     scene.until("its run has begun", || begun(&scene));
     let beside = scene.honey(&["plan"]);
-    assert!(beside.stderr.contains("is at work"), "{}", beside.seen());
+    assert!(beside.stderr.contains("is at work"), "{}", beside.transcript());
     scene.lab().clear_faults();
     first.end().done();
     let lock = scene.honey(&["lock", "status", "--json"]).done().json();

@@ -39,7 +39,7 @@ fn it_is_pulled_from_whichever_server_answers_also_when_everything_here_is_lost(
     let scene = applied();
 
     let ran = scene.honey(&["kubeconfig"]).done();
-    assert!(ran.stdout.contains(".honey/kubeconfig/hetzner.yaml"), "{}", ran.seen());
+    assert!(ran.stdout.contains(".honey/kubeconfig/hetzner.yaml"), "{}", ran.transcript());
     assert!(is_private(&scene, ".honey/kubeconfig/hetzner.yaml"));
     let pulled = scene.read(".honey/kubeconfig/hetzner.yaml");
     assert!(pulled.contains("current-context: honeydue-hetzner") && !pulled.contains("127.0.0.1:"));
@@ -69,10 +69,14 @@ fn it_is_pulled_from_whichever_server_answers_also_when_everything_here_is_lost(
         scene.block_on(scene.lab().world().power_machine(&machine.id, false)).unwrap();
     }
     let own = scene.honey(&["kubeconfig", "--output", "own"]).done();
-    assert!(own.stderr.contains("HNY0596"), "{}", own.seen());
+    assert!(own.stderr.contains("HNY0596"), "{}", own.transcript());
     fs::remove_file(scene.folder().join(".honey/secrets/honey.hetzner.kubeconfig")).unwrap();
     let none = scene.honey(&["kubeconfig", "--output", "none"]).ends(1);
-    assert!(none.stderr.contains("HNY0594") && !scene.folder().join("none").exists(), "{}", none.seen());
+    assert!(
+        none.stderr.contains("HNY0594") && !scene.folder().join("none").exists(),
+        "{}",
+        none.transcript()
+    );
 }
 
 /// k3s gives its administrator a certificate for a year: an older copy of it opens nothing.
@@ -129,11 +133,11 @@ fn it_is_merged_into_the_operators_own_file_which_is_kept() {
     assert!(scene.read("mine.backup-1").contains("token: canary") && is_private(&scene, "mine"));
     assert!(!scene.folder().join(".honey/kubeconfig/hetzner.yaml").exists(), "only what was asked for");
     let again = scene.honey(&["kubeconfig", "--merge", "mine"]).done();
-    assert!(again.stdout.contains("has it already"), "{}", again.seen());
+    assert!(again.stdout.contains("has it already"), "{}", again.transcript());
     assert!(!scene.folder().join("mine.backup-2").exists());
 
     let over = scene.honey(&["kubeconfig", "--output", "mine"]).ends(2);
-    assert!(over.stderr.contains("HNY0901") && scene.read("mine") == mine, "{}", over.seen());
+    assert!(over.stderr.contains("HNY0901") && scene.read("mine") == mine, "{}", over.transcript());
 
     // The usual place, from nothing.
     scene.honey(&["kubeconfig", "--merge"]).done();
@@ -144,18 +148,22 @@ fn it_is_merged_into_the_operators_own_file_which_is_kept() {
 
     scene.write("mine.lock", "");
     let locked = scene.honey(&["kubeconfig", "--merge", "mine"]).ends(1);
-    assert!(locked.stderr.contains("HNY0912"), "{}", locked.seen());
+    assert!(locked.stderr.contains("HNY0912"), "{}", locked.transcript());
     scene.write("list", "- canary");
     let list = scene.honey(&["kubeconfig", "--merge", "list"]);
     assert!(
         list.code != 0 && list.stderr.contains("HNY0595") && !list.stderr.contains("canary"),
         "{}",
-        list.seen()
+        list.transcript()
     );
     let unknown = scene.honey(&["kubeconfig", "--server", "node-9"]).ends(2);
-    assert!(unknown.stderr.contains("HNY0913") && unknown.stderr.contains("node-3"), "{}", unknown.seen());
+    assert!(
+        unknown.stderr.contains("HNY0913") && unknown.stderr.contains("node-3"),
+        "{}",
+        unknown.transcript()
+    );
     let both = scene.honey(&["kubeconfig", "--output", "-", "--json"]).ends(2);
-    assert!(both.seen().contains("HNY0911"), "{}", both.seen());
+    assert!(both.transcript().contains("HNY0911"), "{}", both.transcript());
 }
 
 #[test]
@@ -170,7 +178,7 @@ fn a_closed_api_is_reached_through_ssh_by_honey_and_by_others() {
     let open: Vec<&String> = rules.iter().filter(|rule| rule.starts_with("6443/")).collect();
     assert!(filters && open.len() == 2 && open.iter().all(|rule| !rule.ends_with("/any")), "{rules:?}");
     let status = scene.honey(&["status"]).done();
-    assert!(status.stdout.contains("ready"), "{}", status.seen());
+    assert!(status.stdout.contains("ready"), "{}", status.transcript());
 
     let tunnel = scene.begin(&["kubeconfig", "--tunnel", "--output", "through"]);
     scene.until("the tunnel is open", || scene.folder().join("through").exists());
@@ -183,6 +191,6 @@ fn a_closed_api_is_reached_through_ssh_by_honey_and_by_others() {
     assert_eq!(nodes(&scene, &through).len(), 3);
     tunnel.signal("INT");
     let closed = tunnel.end().done();
-    assert!(closed.stderr.contains("the tunnel is closed"), "{}", closed.seen());
+    assert!(closed.stderr.contains("the tunnel is closed"), "{}", closed.transcript());
     assert!(!scene.folder().join("through").exists(), "what leads nowhere is gone");
 }

@@ -16,7 +16,7 @@ fn a_name_comes_to_the_cluster_from_an_alias_in_one_edit() {
 
     scene.edit(r#"names = ["@", "#, r#"names = ["@", "www", "#);
     let twice = scene.honey(&["plan"]);
-    assert!(twice.code != 0 && twice.stderr.contains("HNY0217"), "{}", twice.seen());
+    assert!(twice.code != 0 && twice.stderr.contains("HNY0217"), "{}", twice.transcript());
     scene.edit(alias, "[shared.uploads]");
     scene.honey(&["apply", "--yes"]).done();
     let records = scene.records();

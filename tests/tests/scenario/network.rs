@@ -76,7 +76,7 @@ fn the_servers_of_a_made_network_talk_over_it_alone() {
     // etcd knows the servers by these addresses.
     scene.edit("network = true\n", "");
     let refused = scene.honey(&["plan"]).ends(1);
-    assert!(refused.seen().contains("HNY0599"), "{}", refused.seen());
+    assert!(refused.transcript().contains("HNY0599"), "{}", refused.transcript());
     scene.edit("vendor-firewall = true", "network = true\nvendor-firewall = true");
     scene
         .honey(&["destroy", "--provider", "hetzner", "--allow-active", "--confirm", "honeydue-hetzner"])
@@ -122,7 +122,7 @@ fn the_vendors_firewall_lets_in_what_the_hosts_own_do() {
     // More servers come behind it, and are let in, before they join.
     scene.honey(&["apply", "--yes"]).done();
     let shut = scene.honey(&["plan", "--set", "cluster.firewall.ssh-from=[\"203.0.113.0/24\"]"]).ends(2);
-    assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("127."), "{}", shut.seen());
+    assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("127."), "{}", shut.transcript());
     let recorded = scene.honey(&["state", "list", "hetzner/machine", "--json"]).done().json();
     assert_eq!(recorded["resources"][0]["address"], "hetzner/machine/node-1", "{recorded:#}");
     scene.edit("servers = 1", "servers = 3");
@@ -143,7 +143,7 @@ fn the_api_is_closed_to_others_and_not_to_honey() {
     scene.edit("servers = 3", "servers = 1");
     scene.honey(&["apply", "--yes"]).done();
     let shut = scene.honey(&["plan", "--set", "cluster.firewall.api-from=[\"203.0.113.0/24\"]"]).ends(2);
-    assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("api-from"), "{}", shut.seen());
+    assert!(shut.stderr.contains("HNY0199") && shut.stderr.contains("api-from"), "{}", shut.transcript());
     scene.edit("[cluster.firewall]\n", "[cluster.firewall]\napi-from = [\"127.0.0.1\"]\n");
     scene.honey(&["apply", "--yes"]).done();
     let id = machines(&scene).remove(0).id;
@@ -158,7 +158,7 @@ fn a_made_network_reaches_to_the_first_of_several_regions() {
     scene.edit("size = \"cpx22\"", "size = \"cpx11\"");
     scene.edit("region = \"nbg1\"", "regions = [\"ash\", \"hil\"]");
     let refused = scene.honey(&["plan"]).ends(1);
-    assert!(refused.seen().contains("reaches to one zone alone"), "{}", refused.seen());
+    assert!(refused.transcript().contains("reaches to one zone alone"), "{}", refused.transcript());
     scene.edit("[\"ash\", \"hil\"]", "[\"ash\"]");
     scene.honey(&["apply", "--yes", "--only", "hetzner/network"]).done();
     let made = scene.vendor("hetzner", "GET", "/v1/networks", None);
@@ -174,7 +174,11 @@ fn a_network_that_exists_is_used_and_left_alone() {
     let made = json!({"name": "office", "ip_range": "10.7.0.0/16", "subnets": [subnet]});
     scene.vendor("hetzner", "POST", "/v1/networks", Some(made));
     let refused = scene.honey(&["plan"]).ends(1);
-    assert!(refused.seen().contains("there is no private network `offcie`"), "{}", refused.seen());
+    assert!(
+        refused.transcript().contains("there is no private network `offcie`"),
+        "{}",
+        refused.transcript()
+    );
     scene.edit("offcie", "office");
     scene.honey(&["apply", "--yes"]).done();
     assert!(config(&scene, &machines(&scene)[0]).contains("node-ip: \"10.7.0."));
@@ -189,5 +193,5 @@ fn a_network_that_exists_is_used_and_left_alone() {
     // No other vendor's machines are put into a network that honey makes.
     scene.edit("plugin = \"ovh\"\n", "plugin = \"ovh\"\nnetwork = true\n");
     let refused = scene.honey(&["plan", "--provider", "ovh"]).ends(2);
-    assert!(refused.seen().contains("HNY0193"), "{}", refused.seen());
+    assert!(refused.transcript().contains("HNY0193"), "{}", refused.transcript());
 }

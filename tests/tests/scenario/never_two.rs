@@ -56,7 +56,7 @@ fn sequence_1_a_frozen_holder() {
     assert_eq!(scene.workers(), ["ovh"]);
     frozen.signal("CONT");
     let late = frozen.end();
-    assert_ne!(late.code, 0, "{}", late.seen());
+    assert_ne!(late.code, 0, "{}", late.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     let status = scene.honey(&["status", "--json"]).done().json();
     assert_eq!(status["unfinished"], Value::Null, "{status}");
@@ -76,11 +76,15 @@ fn sequence_2_a_fresh_clone_after_a_cutover() {
     let status = scene.honey(&["status", "--json"]).ends(1).json();
     assert_eq!(status["alarms"][0]["alarm"], "state-outdated", "{status}");
     let recovered = scene.honey(&["state", "recover", "--yes"]).done();
-    assert!(recovered.stderr.contains("Deployment/worker"), "{}", recovered.seen());
-    assert!(recovered.stdout.contains("`ovh` is recorded as the active instance"), "{}", recovered.seen());
+    assert!(recovered.stderr.contains("Deployment/worker"), "{}", recovered.transcript());
+    assert!(
+        recovered.stdout.contains("`ovh` is recorded as the active instance"),
+        "{}",
+        recovered.transcript()
+    );
     assert_eq!(scene.honey(&["plan", "--json"]).done().json()["instance"], "ovh");
     let again = scene.honey(&["state", "recover", "--yes"]).done();
-    assert!(again.stdout.contains("nothing to recover"), "{}", again.seen());
+    assert!(again.stdout.contains("nothing to recover"), "{}", again.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 }
@@ -98,7 +102,7 @@ fn sequence_3_a_state_from_before_the_cutover() {
     // For this state production is a standby, to be stopped or destroyed at will.
     refused(&scene, &["--provider", "ovh"], "HNY0870");
     let destroy = scene.honey(&["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"]).ends(1);
-    assert!(destroy.stderr.contains("HNY0870"), "{}", destroy.seen());
+    assert!(destroy.stderr.contains("HNY0870"), "{}", destroy.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     // The source alone knows it too: it was told before its worker was stopped.
     for node in ["node-1", "node-2", "node-3"] {
@@ -107,7 +111,7 @@ fn sequence_3_a_state_from_before_the_cutover() {
     }
     refused(&scene, &["--confirm-off", "ovh"], "HNY0870");
     let swap = scene.honey(&["dns", "swap", "--to", "ovh", "--yes"]).ends(1);
-    assert!(swap.stderr.contains("HNY0870"), "{}", swap.seen());
+    assert!(swap.stderr.contains("HNY0870"), "{}", swap.transcript());
 }
 
 /// The repository with its state, as somebody copied it before the cutover.
@@ -126,7 +130,7 @@ fn sequence_3_a_copy_of_the_directory_on_a_second_machine() {
         &["dns", "swap", "--to", "hetzner", "--yes"],
     ] {
         let refused = typed(&scene, other.path(), command).ends(1);
-        assert!(refused.stderr.contains("HNY0870"), "{}", refused.seen());
+        assert!(refused.stderr.contains("HNY0870"), "{}", refused.transcript());
     }
     assert_ne!(typed(&scene, other.path(), &["cutover", "--to", "ovh", "--yes"]).code, 0);
     assert_eq!((scene.records(), scene.workers()), (names, vec!["ovh".to_owned()]));
@@ -222,7 +226,7 @@ fn sequence_6_a_singleton_that_was_added_since_the_plan() {
     assert!(
         refused.stderr.contains("HNY0875") && refused.stderr.contains("Deployment/api"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
     scene.until("the worker is back", || scene.workers() == ["hetzner"]);
 }
@@ -262,7 +266,7 @@ fn sequence_7_kinds_that_cannot_be_stopped() {
     });
     cluster(&scene, "hetzner").write_as("somebody", &set).unwrap();
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("DaemonSet/tail runs on `hetzner`"), "{}", refused.seen());
+    assert!(refused.stderr.contains("DaemonSet/tail runs on `hetzner`"), "{}", refused.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
 }
 
@@ -315,7 +319,7 @@ fn sequence_7_a_schedule_on_the_standby() {
     stopped["spec"]["suspend"] = json!(true);
     scene.cluster("ovh").write_as("honey", &stopped).unwrap();
     let planned = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
-    assert!(planned.stdout.contains("spec.suspend"), "{}", planned.seen());
+    assert!(planned.stdout.contains("spec.suspend"), "{}", planned.transcript());
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(suspended(), [true, false]);
     scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -359,7 +363,7 @@ fn sequence_7_a_job_runs_once_though_production_moves() {
     source.script_job("by-hand", JobFault::Hang);
     source.write_as("kubectl", &by_hand).unwrap();
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("Job/by-hand is still at work"), "{}", refused.seen());
+    assert!(refused.stderr.contains("Job/by-hand is still at work"), "{}", refused.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
     source.delete("batch", "jobs", "shop", "by-hand", &json!({"propagationPolicy": "Foreground"}));
     scene.until("the Job is gone", || jobs("hetzner").len() == 1);
@@ -383,7 +387,7 @@ fn sequence_8_a_holder_in_another_namespace_of_processes() {
     });
     scene.write(".honey/lock.json", json!({"number": 3, "holder": holder}).to_string());
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("HNY0704"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0704"), "{}", refused.transcript());
 }
 
 /// By its times it has been silent for hours. That they go on changing shows that it lives.
@@ -414,8 +418,8 @@ fn sequence_8_a_living_holder_whose_clock_is_hours_behind() {
         apply.is_finished()
     });
     let refused = Ran::of(apply.join().unwrap(), &arguments).ends(1);
-    assert!(refused.stderr.contains("seems silent"), "{}", refused.seen());
-    assert!(refused.stderr.contains("HNY0704"), "{}", refused.seen());
+    assert!(refused.stderr.contains("seems silent"), "{}", refused.transcript());
+    assert!(refused.stderr.contains("HNY0704"), "{}", refused.transcript());
     assert!(scene.addresses("hetzner").is_empty(), "nothing was made");
 }
 
@@ -430,7 +434,7 @@ fn a_failover_raises_the_start_fence_and_moves_the_names() {
     let (fence, names): (Vec<_>, Vec<_>) =
         scene.records().into_iter().partition(|(name, _)| name.contains("honey-start"));
     assert!(!names.is_empty());
-    assert!(names.iter().all(|(_, led_to)| *led_to == scene.addresses("ovh")), "{}", over.seen());
+    assert!(names.iter().all(|(_, led_to)| *led_to == scene.addresses("ovh")), "{}", over.transcript());
     assert!(fence.iter().flat_map(|(_, values)| values).any(|value| value.contains("fenced")), "{fence:?}");
     assert_eq!(scene.workers(), ["ovh"]);
 }
@@ -455,7 +459,7 @@ fn a_source_that_returns_starts_nothing_while_it_is_fenced() {
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(the_dead_return(&scene), [true; 3]);
     let status = scene.honey(&["status"]).ends(1);
-    assert!(status.seen().contains("switched off by a failover"), "{}", status.seen());
+    assert!(status.transcript().contains("switched off by a failover"), "{}", status.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 
@@ -523,8 +527,10 @@ fn a_source_that_has_returned_loses_its_fence_after_its_k3s() {
     scene.edit("start-fence = false", "");
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!(the_dead_return(&scene), [true; 3]);
-    let destroyed =
-        scene.honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner"]).done().seen();
+    let destroyed = scene
+        .honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue-hetzner"])
+        .done()
+        .transcript();
     let last_server = destroyed.rfind("✓ hetzner/k3s-server/").expect(&destroyed);
     let first_name = destroyed.find("✓ hetzner/record-set/start-fence").expect(&destroyed);
     assert!(last_server < first_name, "{destroyed}");
@@ -546,9 +552,9 @@ fn sequence_9_gone_from_the_api_is_not_off() {
     let scene = both();
     dies(&scene, "hetzner");
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("honey failover --to ovh"), "{}", refused.seen());
+    assert!(refused.stderr.contains("honey failover --to ovh"), "{}", refused.transcript());
     let over = scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
-    assert!(over.stderr.contains("switched off"), "{}", over.seen());
+    assert!(over.stderr.contains("switched off"), "{}", over.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     assert!(scene.records().values().all(|addresses| addresses.is_subset(&scene.addresses("ovh"))));
     // What ran there would start again without asking anybody.
@@ -623,10 +629,10 @@ fn a_source_that_only_keeps_honey_out_is_not_switched_off() {
     let kubeconfig = scene.folder().join(".honey/secrets/honey.hetzner.kubeconfig");
     fs::remove_file(kubeconfig).unwrap();
     let refused = scene.honey(&["failover", "--to", "ovh", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("HNY0825"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0825"), "{}", refused.transcript());
     // Its vendor knows better than the operator.
     let refused = scene.honey(&["failover", "--to", "ovh", "--yes", "--confirm-off", "hetzner"]).ends(1);
-    assert!(refused.stderr.contains("HNY0853"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0853"), "{}", refused.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
     // Without a majority its API answers, and can neither stop a worker nor tell of one.
     for node in ["node-1", "node-2"] {
@@ -634,11 +640,11 @@ fn a_source_that_only_keeps_honey_out_is_not_switched_off() {
         scene.block_on(scene.lab().world().power_machine(&machine.id, false)).unwrap();
     }
     let refused = scene.honey(&["cutover", "--to", "ovh", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("honey failover --to ovh"), "{}", refused.seen());
+    assert!(refused.stderr.contains("honey failover --to ovh"), "{}", refused.transcript());
     scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
     assert_eq!(scene.workers(), ["ovh"]);
     let status = scene.honey(&["status"]);
-    assert!(status.seen().contains("switched off by a failover"), "{}", status.seen());
+    assert!(status.transcript().contains("switched off by a failover"), "{}", status.transcript());
 }
 
 /// Says of every server that it is off.
@@ -670,7 +676,7 @@ fn a_server_that_its_vendor_only_says_is_off_runs_no_worker() {
     assert_eq!(scene.workers(), ["hetzner"]);
     let _says = scene.lab().faults().intercept(Box::new(AllOff));
     let over = scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
-    assert!(over.stderr.contains("it answered over ssh"), "{}", over.seen());
+    assert!(over.stderr.contains("it answered over ssh"), "{}", over.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 }
@@ -682,7 +688,7 @@ fn machines_that_stay_come_back_as_a_standby() {
     dies(&scene, "ovh");
     scene.honey(&["failover", "--to", "hetzner", "--yes"]).done();
     let gone = scene.honey(&["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"]).done();
-    assert!(gone.seen().contains("a fresh system"), "{}", gone.seen());
+    assert!(gone.transcript().contains("a fresh system"), "{}", gone.transcript());
     scene.honey(&["apply", "--provider", "ovh", "--yes"]).done();
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.honey(&["readiness", "--to", "ovh"]).done();
@@ -701,7 +707,7 @@ fn sequence_10_dead_ends() {
     scene.lab().clear_faults();
     scene.lab().inject(FaultRule::new("cloudflare", Effect::status(403)).path("/batch").times(0));
     let back = scene.honey(&["cutover", "--abort"]);
-    assert_eq!(scene.workers(), ["hetzner"], "{}", back.seen());
+    assert_eq!(scene.workers(), ["hetzner"], "{}", back.transcript());
     scene.lab().clear_faults();
     // Whatever is left of it has a command that ends it.
     if back.code != 0 {

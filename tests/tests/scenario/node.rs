@@ -53,7 +53,7 @@ fn a_drain_moves_everything_and_never_two_workers() {
     let scene = applied();
     let cluster = cluster(&scene, "hetzner");
     let listed = scene.honey(&["node", "list"]).done();
-    assert!(listed.stdout.contains("etcd has 3 voters and needs 2: 1 may go"), "{}", listed.seen());
+    assert!(listed.stdout.contains("etcd has 3 voters and needs 2: 1 may go"), "{}", listed.transcript());
     let (server, node) = home_of_the_worker(&scene, &cluster);
 
     let drained = scene.honey(&["node", "drain", &server, "--delete-emptydir-data", "--json"]).done().json();
@@ -70,9 +70,9 @@ fn a_drain_moves_everything_and_never_two_workers() {
     scene.honey(&["plan", "--detailed-exitcode"]).done();
 
     let opened = scene.honey(&["node", "uncordon", &server]).done();
-    assert!(opened.stdout.contains("takes pods again"), "{}", opened.seen());
+    assert!(opened.stdout.contains("takes pods again"), "{}", opened.transcript());
     let again = scene.honey(&["node", "uncordon", &server]).done();
-    assert!(again.stdout.contains("took pods already"), "{}", again.seen());
+    assert!(again.stdout.contains("took pods already"), "{}", again.transcript());
     scene.call_log_is_clean();
 }
 
@@ -81,7 +81,11 @@ fn what_stands_in_the_way_of_a_drain_is_named_and_nothing_is_half_done() {
     let scene = applied();
     let cluster = cluster(&scene, "hetzner");
     let unknown = scene.honey(&["node", "drain", "node-7"]).ends(2);
-    assert!(unknown.stderr.contains("HNY0913") && unknown.stderr.contains("node-3"), "{}", unknown.seen());
+    assert!(
+        unknown.stderr.contains("HNY0913") && unknown.stderr.contains("node-3"),
+        "{}",
+        unknown.transcript()
+    );
 
     // A pod of nobody, with scratch data.
     let lines = scene.honey(&["node", "list", "--json"]).done().json();
@@ -96,7 +100,11 @@ fn what_stands_in_the_way_of_a_drain_is_named_and_nothing_is_half_done() {
         )
         .unwrap();
     let lossy = scene.honey(&["node", "drain", "node-2"]).ends(1);
-    assert!(lossy.stderr.contains("HNY0845") && lossy.stderr.contains("default/scratch"), "{}", lossy.seen());
+    assert!(
+        lossy.stderr.contains("HNY0845") && lossy.stderr.contains("default/scratch"),
+        "{}",
+        lossy.transcript()
+    );
     let lines = scene.honey(&["node", "list", "--json"]).done().json();
     assert_eq!(lines["nodes"][1]["closed"], false, "nothing was done: {lines}");
 
@@ -119,7 +127,7 @@ fn what_stands_in_the_way_of_a_drain_is_named_and_nothing_is_half_done() {
     assert!(
         blocked.stderr.contains("HNY0844") && blocked.outcome().contains("disruption budget stay"),
         "{}",
-        blocked.seen()
+        blocked.transcript()
     );
     let status = scene.honey(&["status", "--json"]).ends(1).json();
     assert_eq!(status["alarms"][0]["alarm"], "node-cordoned", "{status}");
@@ -137,7 +145,7 @@ fn what_stands_in_the_way_of_a_drain_is_named_and_nothing_is_half_done() {
     scene.until("the node is closed", asked);
     waiting.signal("INT");
     let stopped = waiting.end().ends(4);
-    assert!(stopped.stderr.contains("honey node drain"), "{}", stopped.seen());
+    assert!(stopped.stderr.contains("honey node drain"), "{}", stopped.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
     cluster.delete("policy", "poddisruptionbudgets", "kube-system", "stay", &json!({}));
     scene.honey(&[&["node", "drain", &home][..], &all].concat()).done();
@@ -164,9 +172,9 @@ fn a_restart_waits_for_the_machine_and_keeps_quorum() {
         scene.honey(&["node", "list", "--json"]).done().json()["nodes"][2]["ready"] == false
     });
     let refused = scene.honey(&["node", "reboot", "node-2", "--yes", "--delete-emptydir-data"]).ends(1);
-    assert!(refused.stderr.contains("HNY0843"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0843"), "{}", refused.transcript());
     let refused = scene.honey(&["node", "drain", "node-2", "--delete-emptydir-data"]).ends(1);
-    assert!(refused.stderr.contains("HNY0843"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0843"), "{}", refused.transcript());
 
     // The dead one is brought back by its vendor's power control.
     let back = scene.honey(&["node", "reboot", "node-3", "--yes", "--json"]).done().json();
@@ -179,7 +187,7 @@ fn a_dead_server_is_replaced_by_a_new_machine() {
     let scene = applied();
     let cluster = cluster(&scene, "hetzner");
     let alive = scene.honey(&["node", "replace", "node-3", "--confirm", "node-3"]).ends(1);
-    assert!(alive.stderr.contains("HNY0852"), "{}", alive.seen());
+    assert!(alive.stderr.contains("HNY0852"), "{}", alive.transcript());
 
     let old = machine(&scene, "hetzner", "node-3");
     scene.block_on(scene.lab().world().power_machine(&old.id, false)).unwrap();
@@ -187,10 +195,14 @@ fn a_dead_server_is_replaced_by_a_new_machine() {
         scene.honey(&["node", "list", "--json"]).done().json()["nodes"][2]["ready"] == false
     });
     let wrong = scene.honey(&["node", "replace", "node-3", "--confirm", "node-2"]).ends(1);
-    assert!(wrong.stderr.contains("HNY0903"), "{}", wrong.seen());
-    assert!(wrong.stderr.contains("`--confirm node-3`"), "the name that is asked for: {}", wrong.seen());
+    assert!(wrong.stderr.contains("HNY0903"), "{}", wrong.transcript());
+    assert!(
+        wrong.stderr.contains("`--confirm node-3`"),
+        "the name that is asked for: {}",
+        wrong.transcript()
+    );
     let replaced = scene.honey(&["node", "replace", "node-3", "--confirm", "node-3"]);
-    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.seen());
+    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.transcript());
     if replaced.code == 5 {
         // Names of the new machine reach the certificates of the others with the next apply.
         scene.honey(&["apply", "--yes"]).done();
@@ -214,7 +226,7 @@ fn a_machine_that_stays_is_emptied_and_joins_again() {
     assert!(scene.lab().boxes().inject(&second.id, BoxFault::SudoPassword { wanted: false }));
     let ran =
         scene.honey(&["node", "replace", "node-2", "--provider", "ovh", "--alive", "--confirm", "node-2"]);
-    assert!(matches!(ran.code, 0 | 5), "{}", ran.seen());
+    assert!(matches!(ran.code, 0 | 5), "{}", ran.transcript());
     assert_eq!(scene.addresses("ovh"), before, "what was paid for stays");
     let lines = scene.honey(&["node", "list", "--provider", "ovh", "--json"]).done().json();
     assert_eq!(lines["voters"], 3, "{lines}");

@@ -27,7 +27,7 @@ fn one_of_several_changes_is_applied_and_the_rest_waits() {
 
     let asked = scene.lab().call_log().answered().len();
     let planned = scene.honey(&["plan", "--only", API, "-o", "api.plan"]).done();
-    assert!(planned.stdout.contains("not checked"), "{}", planned.seen());
+    assert!(planned.stdout.contains("not checked"), "{}", planned.transcript());
     scene.honey(&["apply", "api.plan"]).done();
     let calls = scene.lab().call_log().answered();
     // Its registry is signed in to, and asked for its image.
@@ -90,6 +90,10 @@ fn a_name_that_nothing_has_is_refused_with_the_nearest() {
         ("hetzner/kube/honeydue/Deployment/apii", API),
     ] {
         let refused = scene.honey(&["plan", "--only", given]).ends(2);
-        assert!(refused.stderr.contains("HNY0214") && refused.stderr.contains(meant), "{}", refused.seen());
+        assert!(
+            refused.stderr.contains("HNY0214") && refused.stderr.contains(meant),
+            "{}",
+            refused.transcript()
+        );
     }
 }

@@ -123,7 +123,7 @@ fn a_secret_of_the_manifests_reaches_the_cluster_and_nothing_else() {
     let token = secrets.iter().find(|one| one["metadata"]["name"] == "token").expect("it is there");
     assert_eq!(token["data"]["TOKEN"], "Y2FuYXJ5LW9mLW1hbmlmZXN0cw==");
     assert_eq!(token["metadata"]["annotations"]["team"], "shop");
-    for text in [scene.read(".honey/state.json"), applied.seen()] {
+    for text in [scene.read(".honey/state.json"), applied.transcript()] {
         assert!(!text.contains("canary-of-manifests") && !text.contains("Y2FuYXJ5"), "{text}");
     }
     scene.honey(&["plan", "--detailed-exitcode"]).done();
@@ -158,16 +158,16 @@ fn what_fits_nothing_is_named_with_what_there_is() {
     let scene = project(stack, &[("k8s/app.yaml", APPLICATION), ("k8s/mailer.yaml", WORKER)]);
     let refused = scene.honey(&["validate"]).ends(2);
     assert!(
-        refused.seen().contains("HNY0688") && refused.seen().contains("Deployment/mailer"),
+        refused.transcript().contains("HNY0688") && refused.transcript().contains("Deployment/mailer"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
     scene.edit("\"maler\"", "\"mailer\"");
     scene.honey(&["validate"]).done();
     std::fs::remove_dir_all(scene.folder().join("k8s")).unwrap();
     std::fs::create_dir(scene.folder().join("k8s")).unwrap();
     let empty = scene.honey(&["validate"]).ends(2);
-    assert!(empty.seen().contains("holds no manifest"), "{}", empty.seen());
+    assert!(empty.transcript().contains("holds no manifest"), "{}", empty.transcript());
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn a_standby_starts_no_worker_that_lost_its_mark() {
     assert!(
         refused.stderr.contains("HNY0644") && refused.stderr.contains("mailer.yaml"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
 
     // A Secret that pods are started with is not deleted for a typing error.
@@ -203,7 +203,7 @@ fn a_standby_starts_no_worker_that_lost_its_mark() {
     assert!(
         refused.stderr.contains("HNY0645") && refused.stderr.contains("Secret/shop"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
 }
 
@@ -237,9 +237,9 @@ fn a_second_source_is_applied_changed_and_deleted_with_the_first() {
     scene.edit("namespace = \"cache\"", "namespace = \"shop\"");
     let twice = scene.honey(&["validate"]).ends(2);
     assert!(
-        twice.seen().contains("HNY0634") && twice.seen().contains("vendor/cache/settings.yaml"),
+        twice.transcript().contains("HNY0634") && twice.transcript().contains("vendor/cache/settings.yaml"),
         "{}",
-        twice.seen()
+        twice.transcript()
     );
 }
 
@@ -322,7 +322,7 @@ fn a_route_of_an_earlier_traefik_is_refused_before_and_after_there_is_a_cluster(
     let strip = "apiVersion: traefik.containo.us/v1alpha1\nkind: Middleware\nmetadata: { name: strip }\n\
                  spec: { stripPrefix: { prefixes: [/api] } }\n";
     let scene = project(json!({ "source": "k8s", "namespace": "shop" }), &[("k8s/strip.yaml", strip)]);
-    let refused = || scene.honey(&["plan"]).ends(2).seen();
+    let refused = || scene.honey(&["plan"]).ends(2).transcript();
     assert!(refused().contains("HNY0649") && refused().contains("traefik.io/v1alpha1"), "{}", refused());
     scene.write("k8s/strip.yaml", strip.replace("traefik.containo.us", "traefik.io"));
     scene.honey(&["apply", "--yes"]).done();
@@ -339,15 +339,15 @@ fn what_the_cluster_would_refuse_is_reported_by_the_plan() {
     scene.write("k8s/budget.yaml", budget);
     let refused = scene.honey(&["plan"]).ends(1);
     assert!(
-        refused.seen().contains("HNY0608") && refused.seen().contains("cannot be both set"),
+        refused.transcript().contains("HNY0608") && refused.transcript().contains("cannot be both set"),
         "{}",
-        refused.seen()
+        refused.transcript()
     );
     scene.write("k8s/budget.yaml", budget.replace("maxUnavailable: 1, ", ""));
     let secret = "\n[stack.secrets.tls]\ntype = \"kubernetes.io/tls\"\ndata = { \"tls.crt\" = \"x\" }\n";
     scene.write("honey.toml", scene.read("honey.toml") + secret);
     let refused = scene.honey(&["plan"]).ends(1);
-    assert!(refused.seen().contains("tls.key"), "{}", refused.seen());
+    assert!(refused.transcript().contains("tls.key"), "{}", refused.transcript());
 }
 
 #[test]

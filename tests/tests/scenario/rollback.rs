@@ -47,7 +47,7 @@ fn an_older_revision_comes_back_and_the_next_apply_goes_forward() {
     assert_eq!(history(&scene), ["apply hetzner 2", "apply hetzner 1"], "no revision where nothing changed");
     let difference = scene.honey(&["diff", "1"]).done();
     for word in ["web", "green", "2 differences"] {
-        assert!(difference.stdout.contains(word), "{}", difference.seen());
+        assert!(difference.stdout.contains(word), "{}", difference.transcript());
     }
     assert_eq!(
         scene.honey(&["diff", "1", "2", "--json"]).done().json()["operations"].as_array().unwrap().len(),
@@ -69,26 +69,34 @@ fn an_older_revision_comes_back_and_the_next_apply_goes_forward() {
     assert_eq!(runs(&scene, "hetzner").0, "web:2", "a plan changes nothing");
 
     let back = scene.honey(&["rollback", "--yes"]).done();
-    assert!(back.stdout.contains("Plan to go back to revision 1 on hetzner (active)"), "{}", back.seen());
+    assert!(
+        back.stdout.contains("Plan to go back to revision 1 on hetzner (active)"),
+        "{}",
+        back.transcript()
+    );
     assert_eq!(runs(&scene, "hetzner"), ("web:1".to_owned(), "blue".to_owned()));
     assert_eq!(history(&scene)[0], "rollback hetzner 3");
     scene.honey(&["rollback", "--to", "1", "--yes"]).done();
     assert_eq!(history(&scene)[0], "rollback hetzner 3", "nothing was left to do");
 
     let plan = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
-    assert!(plan.stderr.contains("was rolled back to revision 1"), "{}", plan.seen());
-    assert!(plan.stdout.contains("Secret/shop"), "{}", plan.seen());
+    assert!(plan.stderr.contains("was rolled back to revision 1"), "{}", plan.transcript());
+    assert!(plan.stdout.contains("Secret/shop"), "{}", plan.transcript());
     scene.honey(&["apply", "--yes", "--message", "forward-again"]).done();
     assert_eq!(runs(&scene, "hetzner"), ("web:2".to_owned(), "green".to_owned()));
     assert_eq!(history(&scene)[0], "apply hetzner 4");
     let newest = scene.honey(&["history", "--last", "1"]).done();
-    assert!(newest.stdout.contains("forward-again"), "{}", newest.seen());
+    assert!(newest.stdout.contains("forward-again"), "{}", newest.transcript());
     scene.is_settled();
 
     let back = scene.honey(&["rollback", "--to", "2", "--yes"]).done();
-    assert!(back.stderr.contains("HNY0662") && back.stderr.contains("Secret/shop"), "{}", back.seen());
+    assert!(back.stderr.contains("HNY0662") && back.stderr.contains("Secret/shop"), "{}", back.transcript());
     let unknown = scene.honey(&["rollback", "--to", "9"]).ends(2);
-    assert!(unknown.stderr.contains("HNY0920") && unknown.stderr.contains("1 to 4"), "{}", unknown.seen());
+    assert!(
+        unknown.stderr.contains("HNY0920") && unknown.stderr.contains("1 to 4"),
+        "{}",
+        unknown.transcript()
+    );
     scene.call_log_is_clean();
 }
 
@@ -104,7 +112,7 @@ fn a_standby_goes_back_without_images_and_workers_of_its_own() {
     scene.honey(&["rollback", "--yes"]).done();
 
     let back = scene.honey(&["rollback", "--provider", "ovh", "--yes"]).done();
-    assert!(back.stderr.contains("HNY0683"), "{}", back.seen());
+    assert!(back.stderr.contains("HNY0683"), "{}", back.transcript());
     assert_eq!(runs(&scene, "ovh"), ("web:1".to_owned(), "blue".to_owned()));
     assert_eq!(replicas(&scene, "ovh", "mailer"), Some(0));
     assert_eq!(replicas(&scene, "hetzner", "mailer"), Some(1));
@@ -123,7 +131,7 @@ fn a_rollback_that_was_killed_is_finished_by_resume() {
     scene.until("the old image is on its way", || runs(&scene, "hetzner").0 == "web:1");
     rollback.kill();
     let refused = scene.honey(&["rollback", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("HNY0383"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0383"), "{}", refused.transcript());
     scene.honey(&["apply", "--resume"]).done();
     assert_eq!(runs(&scene, "hetzner"), ("web:1".to_owned(), "blue".to_owned()));
     assert_eq!(history(&scene)[0], "rollback hetzner 3");

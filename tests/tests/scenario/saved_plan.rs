@@ -9,7 +9,7 @@ use serde_json::json;
 fn a_saved_plan_is_applied_as_it_is_or_refused() {
     let scene = Scene::start();
     let saved = scene.honey(&["plan", "-o", "first.plan", "--set", "limits.parallel=12"]).done();
-    assert!(saved.seen().contains("honey apply first.plan"), "{}", saved.seen());
+    assert!(saved.transcript().contains("honey apply first.plan"), "{}", saved.transcript());
     altered(&scene);
     of_another_version(&scene);
     assert_eq!(
@@ -21,12 +21,12 @@ fn a_saved_plan_is_applied_as_it_is_or_refused() {
     scene.settings().bind(|| insta::assert_snapshot!("why", why.outcome_and_output()));
 
     let otherwise = scene.honey(&["--set", "limits.parallel=11", "apply", "first.plan"]).ends(1);
-    assert!(otherwise.stderr.contains("HNY0280"), "{}", otherwise.seen());
+    assert!(otherwise.stderr.contains("HNY0280"), "{}", otherwise.transcript());
     // What the configuration only names belongs to it.
     let key = scene.read("lab_ed25519.pub");
     scene.write("lab_ed25519.pub", format!("{} renamed\n", key.trim()));
     let edited = scene.honey(&["apply", "first.plan"]).ends(1);
-    assert!(edited.stderr.contains("HNY0280"), "{}", edited.seen());
+    assert!(edited.stderr.contains("HNY0280"), "{}", edited.transcript());
     scene.write("lab_ed25519.pub", key);
     scene.honey(&["apply", "first.plan"]).done();
     assert_eq!(scene.lab().event_log().created("hetzner", "server"), 3);
@@ -40,7 +40,7 @@ fn a_saved_plan_is_applied_as_it_is_or_refused() {
 fn a_saved_cutover_is_done_as_it_is_or_refused() {
     let scene = both();
     let saved = scene.honey(&["cutover", "--to", "ovh", "--plan-only", "-o", "move.plan"]).done();
-    assert!(saved.stderr.contains("`honey cutover move.plan` does exactly this"), "{}", saved.seen());
+    assert!(saved.stderr.contains("`honey cutover move.plan` does exactly this"), "{}", saved.transcript());
     let mode = std::fs::metadata(scene.folder().join("move.plan")).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 
@@ -50,29 +50,29 @@ fn a_saved_cutover_is_done_as_it_is_or_refused() {
         let file = taken.rsplit(' ').next().unwrap();
         let refused = scene.honey(&[other, file, "--yes"]).ends(1);
         let right = taken.replace(file, "FILE");
-        assert!(refused.stderr.contains("HNY0282"), "{}", refused.seen());
-        assert!(refused.stderr.contains(&format!("`honey {right}`")), "{}", refused.seen());
+        assert!(refused.stderr.contains("HNY0282"), "{}", refused.transcript());
+        assert!(refused.stderr.contains(&format!("`honey {right}`")), "{}", refused.transcript());
     }
     let plan = scene.read("move.plan");
     scene.write("altered.plan", plan.replacen("\"to\":\"ovh\"", "\"to\":\"ovj\"", 1));
     let altered = scene.honey(&["cutover", "altered.plan", "--yes"]).ends(1);
-    assert!(altered.stderr.contains("HNY0210"), "{}", altered.seen());
+    assert!(altered.stderr.contains("HNY0210"), "{}", altered.transcript());
 
     let asked = scene.honey(&["cutover", "move.plan"]).ends(2);
-    assert!(asked.stderr.contains("HNY0902"), "{}", asked.seen());
+    assert!(asked.stderr.contains("HNY0902"), "{}", asked.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.honey(&["cutover", "move.plan", "--yes"]).done();
     assert_eq!(scene.workers(), ["ovh"]);
     let again = scene.honey(&["cutover", "move.plan", "--yes"]).ends(1);
-    assert!(again.stderr.contains("HNY0812"), "{}", again.seen());
+    assert!(again.stderr.contains("HNY0812"), "{}", again.transcript());
 
     scene.honey(&["cutover", "--to", "hetzner", "--plan-only", "-o", "back.plan"]).done();
     scene.edit(r#"names = ["@", "api", "app", "admin"]"#, r#"names = ["@", "api", "app", "admin", "new"]"#);
     scene.honey(&["apply", "--yes"]).done();
     scene.honey(&["sync", "--yes"]).done();
     let refused = scene.honey(&["cutover", "back.plan", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("HNY0213"), "{}", refused.seen());
-    assert!(refused.stderr.contains("new.myhoneydue.com"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0213"), "{}", refused.transcript());
+    assert!(refused.stderr.contains("new.myhoneydue.com"), "{}", refused.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 }
@@ -86,7 +86,7 @@ fn altered(scene: &Scene) {
         bytes[place] ^= 1;
         scene.write("altered.plan", bytes);
         let refused = scene.honey(&["apply", "altered.plan"]).ends(1);
-        assert!(refused.stderr.contains("HNY0210"), "{name}: {}", refused.seen());
+        assert!(refused.stderr.contains("HNY0210"), "{name}: {}", refused.transcript());
         scene.settings().bind(|| insta::assert_snapshot!("plan-altered", refused.outcome()));
     }
 }
@@ -113,7 +113,7 @@ fn stale(scene: &Scene) {
     };
     change(json!("192.0.2.7"));
     let refused = scene.honey(&["apply", "second.plan"]).ends(1);
-    assert!(refused.stderr.contains("dns/myhoneydue.com/A/api"), "{}", refused.seen());
+    assert!(refused.stderr.contains("dns/myhoneydue.com/A/api"), "{}", refused.transcript());
     scene.settings().bind(|| insta::assert_snapshot!("plan-stale-record", refused.outcome()));
     assert!(!scene.records().contains_key("new.myhoneydue.com A"), "nothing of it was done");
     change(before);
@@ -129,7 +129,7 @@ fn stale(scene: &Scene) {
     config["data"][&key] = json!("by hand");
     cluster.write_as("kubectl-edit", &config).unwrap();
     let refused = scene.honey(&["apply", "second.plan"]).ends(1);
-    assert!(refused.stderr.contains("ConfigMap/honeydue-config"), "{}", refused.seen());
+    assert!(refused.stderr.contains("ConfigMap/honeydue-config"), "{}", refused.transcript());
     config["data"][&key] = kept;
     cluster.write_as("kubectl-edit", &config).unwrap();
 }

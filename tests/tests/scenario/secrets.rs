@@ -70,16 +70,16 @@ fn a_secret_is_listed_checked_and_rotated() {
     assert_ne!(before, after);
     assert_eq!((in_cluster(&scene, "hetzner"), in_cluster(&scene, "ovh")), (after.clone(), before.clone()));
     for word in ["Deployment/web", "Secret/shop", "ovh: `honey sync`"] {
-        assert!(rotated.seen().contains(word), "{word}: {}", rotated.seen());
+        assert!(rotated.transcript().contains(word), "{word}: {}", rotated.transcript());
     }
     let listed_then = scene.honey(&["secrets", "list"]).done();
-    assert!(listed_then.stdout.contains("hetzner, ovh (another value)"), "{}", listed_then.seen());
-    assert!(!listed_then.stdout.contains("honey.rotation"), "{}", listed_then.seen());
+    assert!(listed_then.stdout.contains("hetzner, ovh (another value)"), "{}", listed_then.transcript());
+    assert!(!listed_then.stdout.contains("honey.rotation"), "{}", listed_then.transcript());
     scene.honey(&["plan", "--detailed-exitcode"]).done();
     scene.honey(&["sync", "--yes"]).done();
     assert_eq!(in_cluster(&scene, "ovh"), after);
 
-    let outputs = [listed, checked, rotated, listed_then].map(|ran| ("output".to_owned(), ran.seen()));
+    let outputs = [listed, checked, rotated, listed_then].map(|ran| ("output".to_owned(), ran.transcript()));
     assert_nothing_tells(&scene, outputs.to_vec(), &[before, after]);
     scene.call_log_is_clean();
 }
@@ -91,11 +91,11 @@ fn a_value_that_does_not_work_makes_room_for_the_old_one() {
     scene.cluster("hetzner").script_container("web:1", ContainerFault::NeverReady);
     let rotated = scene.honey(&["secrets", "rotate", "redis-password", "--yes"]).ends(1);
     for word in ["HNY0721", "Deployment/web", "old value"] {
-        assert!(rotated.seen().contains(word), "{word}: {}", rotated.seen());
+        assert!(rotated.transcript().contains(word), "{word}: {}", rotated.transcript());
     }
     assert_eq!((scene.read(KEPT), in_cluster(&scene, "hetzner")), (before.clone(), before.clone()));
     scene.honey(&["plan", "--detailed-exitcode"]).done();
-    assert_nothing_tells(&scene, vec![("output".to_owned(), rotated.seen())], &[before]);
+    assert_nothing_tells(&scene, vec![("output".to_owned(), rotated.transcript())], &[before]);
     scene.call_log_is_clean();
 }
 
@@ -125,11 +125,11 @@ fn a_generated_password_within_an_address_outlives_the_folder_that_kept_it() {
 }
 
 /// Reads until this is shown.
-fn read_until(terminal: &mut impl Read, seen: &mut String, text: &str) {
+fn read_until(terminal: &mut impl Read, transcript: &mut String, text: &str) {
     let mut byte = [0];
-    while !seen.ends_with(text) {
-        assert_eq!(terminal.read(&mut byte).unwrap(), 1, "`{text}` is not shown: {seen}");
-        seen.push(char::from(byte[0]));
+    while !transcript.ends_with(text) {
+        assert_eq!(terminal.read(&mut byte).unwrap(), 1, "`{text}` is not shown: {transcript}");
+        transcript.push(char::from(byte[0]));
     }
 }
 
@@ -144,7 +144,7 @@ fn a_value_is_asked_for_at_a_terminal_and_not_shown() {
         [&["secrets", "rotate", "redis-password"][..], &["secrets", "rotate", "redis-password", "--json"]]
     {
         let refused = scene.honey(alone).ends(1);
-        assert!(refused.seen().contains("HNY0720"), "nobody is there to ask: {}", refused.seen());
+        assert!(refused.transcript().contains("HNY0720"), "nobody is there to ask: {}", refused.transcript());
     }
 
     let honey = scene.command(&[]);
@@ -153,17 +153,17 @@ fn a_value_is_asked_for_at_a_terminal_and_not_shown() {
     terminal.args(["--quiet", "--return", "--command", &line, "/dev/null"]).current_dir(scene.folder());
     terminal.env_clear().envs(honey.get_envs().filter_map(|(name, value)| Some((name, value?))));
     let mut terminal = terminal.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-    let (mut typed, mut shown) = (terminal.stdin.take().unwrap(), terminal.stdout.take().unwrap());
-    let mut seen = String::new();
-    read_until(&mut shown, &mut seen, "not shown: ");
+    let (mut typed, mut screen) = (terminal.stdin.take().unwrap(), terminal.stdout.take().unwrap());
+    let mut transcript = String::new();
+    read_until(&mut screen, &mut transcript, "not shown: ");
     typed.write_all(b"canary-new\n").unwrap();
-    read_until(&mut shown, &mut seen, "[y/N] ");
+    read_until(&mut screen, &mut transcript, "[y/N] ");
     typed.write_all(b"y\n").unwrap();
     let mut rest = Vec::new();
-    shown.read_to_end(&mut rest).unwrap();
-    seen.push_str(&String::from_utf8_lossy(&rest));
-    assert!(terminal.wait().unwrap().success(), "{seen}");
-    assert!(seen.contains("file secrets/redis") && !seen.contains("canary"), "{seen}");
+    screen.read_to_end(&mut rest).unwrap();
+    transcript.push_str(&String::from_utf8_lossy(&rest));
+    assert!(terminal.wait().unwrap().success(), "{transcript}");
+    assert!(transcript.contains("file secrets/redis") && !transcript.contains("canary"), "{transcript}");
     assert_eq!(
         (in_cluster(&scene, "hetzner"), scene.read("secrets/redis")),
         ("canary-new".into(), "canary-old".into())
@@ -177,8 +177,8 @@ fn what_is_missing_is_named_with_its_use_and_the_next_step() {
     std::fs::remove_file(scene.folder().join("secrets/hetzner-token")).unwrap();
     let checked = scene.honey(&["secrets", "check"]).ends(1);
     for word in ["✗ hetzner-token", "plugins.hetzner.secrets.token", "→ put it into", "1 failed"] {
-        assert!(checked.stdout.contains(word), "{word}: {}", checked.seen());
+        assert!(checked.stdout.contains(word), "{word}: {}", checked.transcript());
     }
     let refused = scene.honey(&["secrets", "rotate", "hetzner-token", "--yes"]).ends(1);
-    assert!(refused.seen().contains("HNY0720"), "{}", refused.seen());
+    assert!(refused.transcript().contains("HNY0720"), "{}", refused.transcript());
 }

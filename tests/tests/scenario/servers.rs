@@ -107,7 +107,7 @@ fn a_label_that_is_taken_out_leaves_the_node() {
     assert_eq!(labels()["honeydue/old"], "yes");
     scene.edit("\"honeydue/old\" = \"yes\"\n", "");
     let plan = scene.honey(&["plan"]).done();
-    assert!(plan.stdout.contains("honeydue/old"), "{}", plan.seen());
+    assert!(plan.stdout.contains("honeydue/old"), "{}", plan.transcript());
     scene.honey(&["apply", "--yes"]).done();
     assert_eq!((&labels()["honeydue/old"], &labels()["honeydue/redis"]), (&Value::Null, &json!("true")));
     scene.is_settled();
@@ -144,7 +144,7 @@ fn another_size_comes_to_one_server_after_another() {
     assert!(
         plan.stdout.contains("one server after another") && plan.stdout.contains("cpx32"),
         "{}",
-        plan.seen()
+        plan.transcript()
     );
     let plan = scene.honey(&["plan", "--json"]).done().json();
     let operations = plan["plan"]["operations"].as_array().or(plan["operations"].as_array()).unwrap();
@@ -191,9 +191,9 @@ fn another_size_comes_to_one_server_after_another() {
     assert!(
         outcome.contains("HNY0218") && outcome.contains("a disk is never made smaller"),
         "{}",
-        kept.seen()
+        kept.transcript()
     );
-    assert!(outcome.contains("honey node replace node-1 --alive"), "{}", kept.seen());
+    assert!(outcome.contains("honey node replace node-1 --alive"), "{}", kept.transcript());
     scene.call_log_is_clean();
 }
 
@@ -238,7 +238,7 @@ fn a_machine_is_switched_on_before_an_interrupted_run_ends() {
     apply.signal("INT");
     scene.lab().clear_faults();
     let stopped = apply.end().ends(4);
-    assert_eq!(machines_off(&scene), 0, "{}", stopped.seen());
+    assert_eq!(machines_off(&scene), 0, "{}", stopped.transcript());
     scene.honey(&["apply", "--resume"]).done();
     assert_eq!((sizes(&scene), counts(&scene)), (vec!["cpx32".to_owned(); 3], (3, 3, 0)));
     scene.is_settled();
@@ -256,7 +256,7 @@ fn a_size_that_the_vendor_refuses_leaves_no_machine_off() {
     };
     scene.lab().inject(FaultRule::new("hetzner", full).method("POST").path("/actions/change_type"));
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
-    assert!(stopped.stderr.contains("error during placement"), "{}", stopped.seen());
+    assert!(stopped.stderr.contains("error during placement"), "{}", stopped.transcript());
     assert_eq!((sizes(&scene), machines_off(&scene)), (vec!["cpx22".to_owned(); 3], 0));
     assert_eq!(counts(&scene), (3, 3, 0), "{}", nodes(&scene));
     scene.honey(&["apply", "--resume"]).done();
@@ -272,7 +272,11 @@ fn a_release_that_does_not_start_stops_at_its_server_and_is_gone_on_with() {
     let message = "level=fatal msg=\"not today\"".to_owned();
     scene.lab().boxes().inject(&second.id, BoxFault::K3sFails { times: 1, message });
     let stopped = scene.honey(&["apply", "--yes"]).ends(4);
-    assert!(stopped.stderr.contains("HNY0514") && stopped.stderr.contains("not today"), "{}", stopped.seen());
+    assert!(
+        stopped.stderr.contains("HNY0514") && stopped.stderr.contains("not today"),
+        "{}",
+        stopped.transcript()
+    );
     let list = nodes(&scene);
     let third = &list["nodes"][2];
     assert_eq!(third["version"], "v1.34.6+k3s1", "nothing goes on behind a server that is away: {list}");
@@ -349,11 +353,11 @@ fn servers_are_added_and_taken_away() {
 
     scene.edit("servers = 5", "servers = 3");
     let asked = scene.honey(&["apply", "--yes"]).ends(1);
-    assert!(asked.stderr.contains("HNY0207"), "{}", asked.seen());
+    assert!(asked.stderr.contains("HNY0207"), "{}", asked.transcript());
     let named =
         ["--allow-destroy", "hetzner/k3s-server/node-4", "--allow-destroy", "hetzner/k3s-server/node-5"];
     let gone = scene.honey(&[&["apply", "--yes"][..], &named].concat()).done();
-    assert_eq!(cluster(&scene).nodes().len(), 3, "no node is left behind: {}", gone.seen());
+    assert_eq!(cluster(&scene).nodes().len(), 3, "no node is left behind: {}", gone.transcript());
     assert_eq!(counts(&scene), (3, 3, 0), "{}", nodes(&scene));
     assert_eq!(scene.lab().event_log().deleted("hetzner", "server"), 2);
     assert_eq!(scene.workers(), ["hetzner"]);
@@ -367,7 +371,7 @@ fn the_first_server_is_replaced_and_joins_what_it_once_made() {
     scene.block_on(scene.lab().world().power_machine(&old.id, false)).unwrap();
     scene.until("the node is seen to be gone", || nodes(&scene)["nodes"][0]["ready"] == false);
     let replaced = scene.honey(&["node", "replace", "node-1", "--confirm", "node-1"]);
-    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.seen());
+    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.transcript());
     if replaced.code == 5 {
         scene.honey(&["apply", "--yes"]).done();
     }
@@ -388,7 +392,7 @@ fn a_server_that_somebody_deleted_by_hand_is_made_anew() {
     scene.until("it is gone", || !is_there());
     let made = scene.honey(&["apply", "--yes"]);
     // The others learn the new one's address with the next apply.
-    assert!(matches!(made.code, 0 | 5), "{}", made.seen());
+    assert!(matches!(made.code, 0 | 5), "{}", made.transcript());
     if made.code == 5 {
         scene.honey(&["apply", "--yes"]).done();
     }
@@ -410,7 +414,7 @@ fn a_cluster_whose_only_server_somebody_deleted_by_hand_is_built_anew() {
     let is_there = || scene.lab().world().machines().iter().any(|one| one.id == old.id);
     scene.until("it is gone", || !is_there());
     let plan = scene.honey(&["plan"]).done();
-    assert!(plan.stdout.contains("its cluster went with it"), "{}", plan.seen());
+    assert!(plan.stdout.contains("its cluster went with it"), "{}", plan.transcript());
     scene.honey(&["apply", "--yes"]).done();
     assert_ne!(machine(&scene, "node-1").id, old.id);
     assert_eq!(counts(&scene), (1, 1, 0), "{}", nodes(&scene));
@@ -429,9 +433,9 @@ fn a_server_that_the_cluster_does_not_know_joins_anew() {
     cluster(&scene).delete("", "nodes", "", &name, &json!({}));
     scene.block_on(world.power_machine(&third.id, true)).unwrap();
     let why = scene.honey(&["plan", "--why", "hetzner/k3s-server/node-3"]).done();
-    assert!(why.stdout.contains("it joins anew"), "{}", why.seen());
+    assert!(why.stdout.contains("it joins anew"), "{}", why.transcript());
     let repaired = scene.honey(&["apply", "--yes"]).done();
-    assert!(repaired.stderr.contains("joins anew"), "{}", repaired.seen());
+    assert!(repaired.stderr.contains("joins anew"), "{}", repaired.transcript());
     assert_eq!(counts(&scene), (3, 3, 0), "{}", nodes(&scene));
     scene.is_settled();
 }
@@ -453,7 +457,11 @@ fn a_clock_from_another_time_is_refused_before_anything_is_built_on_it() {
     let second = scene.lab().world().machines().into_iter().filter(|one| one.vendor == "ovh").nth(1).unwrap();
     scene.lab().boxes().inject(&second.id, BoxFault::ClockAhead { seconds: -3600 });
     let refused = scene.honey(&["apply", "--provider", "ovh", "--yes"]).ends(4);
-    assert!(refused.stderr.contains("HNY0593") && refused.stderr.contains("behind"), "{}", refused.seen());
+    assert!(
+        refused.stderr.contains("HNY0593") && refused.stderr.contains("behind"),
+        "{}",
+        refused.transcript()
+    );
     scene.lab().boxes().inject(&second.id, BoxFault::ClockAhead { seconds: 0 });
     scene.honey(&["apply", "--resume"]).done();
     scene.honey(&["plan", "--provider", "ovh", "--detailed-exitcode"]).done();
@@ -477,7 +485,7 @@ fn a_machine_that_was_abandoned_while_it_was_off_is_reported_and_comes_back() {
     assert_eq!(machines_off(&scene), 1, "the machine is left off");
     let plan = scene.honey(&["plan"]).ends(1);
     let advice = "honey node reboot node-1 --provider hetzner --allow-quorum-loss";
-    assert!(plan.stderr.contains("HNY0858") && plan.stderr.contains(advice), "{}", plan.seen());
+    assert!(plan.stderr.contains("HNY0858") && plan.stderr.contains(advice), "{}", plan.transcript());
     let arguments: Vec<&str> = advice.split(' ').skip(1).collect();
     scene.honey(&[&arguments[..], &["--yes"]].concat()).done();
     assert_eq!(machines_off(&scene), 0);
@@ -506,7 +514,7 @@ fn a_machine_is_not_deleted_for_one_that_cannot_be_had() {
     let before = machine(&scene, "node-1").id;
     scene.edit("region = \"nbg1\"", "region = \"ash\"");
     let refused = scene.honey(&["apply", "--yes", "--only", "machines"]).ends(1);
-    assert!(refused.seen().contains("it is to be had in"), "{}", refused.seen());
+    assert!(refused.transcript().contains("it is to be had in"), "{}", refused.transcript());
     assert_eq!(machine(&scene, "node-1").id, before);
 }
 
@@ -515,6 +523,6 @@ fn a_server_stays_where_its_vendor_would_make_no_other() {
     let scene = applied();
     scene.edit("ubuntu-24.04", "ubuntu-24.05");
     let refused = scene.honey(&["node", "replace", "node-3", "--alive", "--confirm", "node-3"]).ends(1);
-    assert!(refused.stderr.contains("ubuntu-24.05"), "{}", refused.seen());
+    assert!(refused.stderr.contains("ubuntu-24.05"), "{}", refused.transcript());
     assert_eq!(counts(&scene), (3, 3, 0), "{}", nodes(&scene));
 }

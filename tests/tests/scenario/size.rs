@@ -33,7 +33,7 @@ fn the_cheapest_that_fits_is_shown_beside_the_next_and_kept() {
         "  next    cpx42 in fsn1  8 CPUs, 16 GiB memory, 320 GB disk  16.90 EUR per month each",
         "price: 1 x machine (cpx32): 7.30 EUR per month",
     ] {
-        assert!(plan.stdout.contains(line), "{line}\n{}", plan.seen());
+        assert!(plan.stdout.contains(line), "{line}\n{}", plan.transcript());
     }
     scene.honey(&["plan", "--only", "machines", "-o", "machines.plan"]).done();
     scene.honey(&["apply", "machines.plan"]).done();
@@ -88,9 +88,9 @@ fn a_size_that_is_named_wins_and_what_does_not_fit_is_said() {
     let size = |one: &&Value| one["changes"].to_string().contains("cpx22");
     assert_eq!(machines(&plan).iter().filter(|one| size(one)).count(), 3, "{plan:#}");
     let refused = scene.honey(&["plan", "--set", "cluster.machine.cpu=64"]).ends(2);
-    assert!(refused.stderr.contains("the largest is cpx42 in fsn1"), "{}", refused.seen());
+    assert!(refused.stderr.contains("the largest is cpx42 in fsn1"), "{}", refused.transcript());
     let refused = scene.honey(&["plan", "--set", "cluster.machine.memory=8"]).ends(2);
-    assert!(refused.stderr.contains("HNY0186"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0186"), "{}", refused.transcript());
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_size_is_chosen_where_the_configuration_wants_the_machines() {
     let scene = neutral(LARGE);
     scene.edit("network = true\n", "network = true\nmachine = { regions = [\"hel1\", \"nbg1\"] }\n");
     let plan = scene.honey(&["plan"]).done();
-    assert!(plan.stdout.contains("chosen  cpx32 in hel1"), "{}", plan.seen());
+    assert!(plan.stdout.contains("chosen  cpx32 in hel1"), "{}", plan.transcript());
     scene.honey(&["apply", "--yes", "--only", "machines"]).done();
     let made = scene.vendor("hetzner", "GET", "/v1/servers", None);
     assert_eq!(made["servers"][0]["location"]["name"], "hel1", "{made:#}");
@@ -113,7 +113,7 @@ fn a_backup_at_another_host_needs_no_size_of_its_own() {
     let own = "\n[instances.backup]\nplugin = \"ovh\"\n";
     scene.write("honey.toml", scene.read("honey.toml") + own);
     let refused = scene.honey(&["plan", "--provider", "backup"]).ends(1);
-    assert!(refused.stderr.contains("accept_price"), "{}", refused.seen());
+    assert!(refused.stderr.contains("accept_price"), "{}", refused.transcript());
     scene.edit(own, &format!("{own}machine = {{ order = {{ accept_price = \"10.00 EUR\" }} }}\n"));
     scene.honey(&["validate"]).done();
     let plan = scene.honey(&["plan", "--provider", "backup", "--json"]).done().json();
@@ -138,17 +138,17 @@ fn a_machine_that_was_ordered_gets_a_larger_plan() {
     for line in
         ["switched off for it", "vps-2025-model1", "price: 1 x machine (vps-2025-model2): 7.99 EUR per month"]
     {
-        assert!(plan.stdout.contains(line), "{line}\n{}", plan.seen());
+        assert!(plan.stdout.contains(line), "{line}\n{}", plan.transcript());
     }
     let refused = run(&["plan", "--set", "instances.backup.machine.order.accept_price=1.00 EUR"]).done();
-    assert!(refused.seen().contains("more than you have accepted"), "{}", refused.seen());
+    assert!(refused.transcript().contains("more than you have accepted"), "{}", refused.transcript());
     run(&["apply", "--yes"]).done();
     run(&["plan", "--detailed-exitcode"]).done();
     assert_eq!(scene.lab().event_log().created("ovh", "vps"), before, "the same service");
     assert_eq!(scene.lab().event_log().created("ovh", "order"), 2);
 
     let gone = scene.honey(&["destroy", "--provider", "backup", "--plan-only", "--allow-active"]).done();
-    assert!(gone.stdout.contains("the machine stays, and so does what it costs"), "{}", gone.seen());
+    assert!(gone.stdout.contains("the machine stays, and so does what it costs"), "{}", gone.transcript());
 }
 
 /// An order costs money: what a run that was abandoned had ordered is what the next one gets.
@@ -170,7 +170,7 @@ fn an_order_is_not_placed_again_after_its_run_was_abandoned() {
     apply.end();
     scene.honey(&["apply", "--abandon"]).done();
     let plan = scene.honey(&run(&["plan"])).done();
-    assert!(plan.stdout.contains("a run that was abandoned began it"), "{}", plan.seen());
+    assert!(plan.stdout.contains("a run that was abandoned began it"), "{}", plan.transcript());
     scene.honey(&run(&["apply", "--yes"])).done();
     assert_eq!(orders(), 1, "ordered once");
     scene.honey(&run(&["plan", "--detailed-exitcode"])).done();
@@ -191,7 +191,7 @@ fn costs_of_all_instances_stand_beside_each_other() {
         "office    3 machines                                    no price: `generic-ssh` tells none",
         "ovh       3 machines                                    no price: they exist already",
     ] {
-        assert!(page.stdout.contains(line), "{line}\n{}", page.seen());
+        assert!(page.stdout.contains(line), "{line}\n{}", page.transcript());
     }
     let asked = scene.lab().call_log().answered().len() - calls;
     assert!(asked <= 16, "{asked} calls");
@@ -202,5 +202,9 @@ fn costs_of_all_instances_stand_beside_each_other() {
 
     std::fs::remove_file(scene.folder().join("secrets/hetzner-token")).unwrap();
     let page = scene.honey(&["cost"]).ends(1);
-    assert!(page.stdout.contains("not known: ") && page.stdout.contains("13.47 EUR"), "{}", page.seen());
+    assert!(
+        page.stdout.contains("not known: ") && page.stdout.contains("13.47 EUR"),
+        "{}",
+        page.transcript()
+    );
 }

@@ -32,11 +32,11 @@ fn a_cutover_refuses_a_standby_that_is_older_than_the_configuration() {
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.honey(&["cutover", "--to", "ovh", "--plan-only"]).ends(1);
     let readiness = scene.honey(&["readiness"]).ends(1);
-    assert!(readiness.stdout.contains("✗ ovh: target is in step"), "{}", readiness.seen());
-    assert!(readiness.stdout.contains("standby ovh: not ready ("), "{}", readiness.seen());
+    assert!(readiness.stdout.contains("✗ ovh: target is in step"), "{}", readiness.transcript());
+    assert!(readiness.stdout.contains("standby ovh: not ready ("), "{}", readiness.transcript());
     // Whoever has to go on can.
     let warned = scene.honey(&["cutover", "--to", "ovh", "--plan-only", "--out-of-step"]).done();
-    assert!(warned.stderr.contains("HNY0829"), "{}", warned.seen());
+    assert!(warned.stderr.contains("HNY0829"), "{}", warned.transcript());
 
     scene.honey(&["sync", "--yes"]).done();
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
@@ -50,7 +50,7 @@ fn a_failover_goes_on_to_an_older_standby_and_says_so() {
     change_a_setting(&scene);
     crate::never_two::dies(&scene, "hetzner");
     let over = scene.honey(&["failover", "--to", "ovh", "--yes"]).done();
-    assert!(over.stderr.contains("HNY0829"), "{}", over.seen());
+    assert!(over.stderr.contains("HNY0829"), "{}", over.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     scene.call_log_is_clean();
 }
@@ -62,7 +62,7 @@ fn sync_brings_every_standby_in_step_from_any_folder() {
     assert_eq!(same.stdout, "ovh is in step\n", "nothing is asked where there is nothing to do");
     change_a_setting(&scene);
     let asked = scene.honey(&["sync"]).ends(2);
-    assert!(asked.stderr.contains("HNY0902"), "{}", asked.seen());
+    assert!(asked.stderr.contains("HNY0902"), "{}", asked.transcript());
     fs::create_dir_all(scene.folder().join("below/deep")).unwrap();
     let below =
         scene.command(&["sync", "--yes", "--json"]).current_dir(scene.folder().join("below/deep")).output();
@@ -72,7 +72,7 @@ fn sync_brings_every_standby_in_step_from_any_folder() {
     scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
     assert_eq!(scene.workers(), ["hetzner"]);
     let refused = scene.honey(&["sync", "--to", "hetzner", "--yes"]).ends(1);
-    assert!(refused.stderr.contains("HNY0863"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0863"), "{}", refused.transcript());
     scene.call_log_is_clean();
 }
 
@@ -84,13 +84,13 @@ fn sync_has_a_standby_pull_the_worker_or_says_why_it_cannot() {
     let api = scene.cluster("ovh");
     api.script_container("honeydue-worker", ContainerFault::ImageMissing);
     let failed = scene.honey(&["sync"]).ends(1);
-    for words in ["HNY0832", "pulling image"] {
-        assert!(failed.outcome().contains(words), "{words}: {}", failed.seen());
+    for expected in ["HNY0832", "pulling image"] {
+        assert!(failed.outcome().contains(expected), "{expected}: {}", failed.transcript());
     }
     api.clear_scripts();
     scene.honey(&["sync"]).done();
     let planned = plan();
-    assert!(!planned.stderr.contains("HNY0832"), "{}", planned.seen());
+    assert!(!planned.stderr.contains("HNY0832"), "{}", planned.transcript());
     assert_eq!(scene.workers(), ["hetzner"]);
     scene.call_log_is_clean();
 }
@@ -102,7 +102,7 @@ fn people_hear_of_a_standby_that_is_not_ready_any_more_and_that_is_again() {
     scene.edit("[secrets]\n", settings);
     let readiness = |code: i32| {
         let ran = scene.honey(&["readiness", "--notify"]).ends(code);
-        assert!(!ran.seen().contains("T0KEN"), "the address is a secret: {}", ran.seen());
+        assert!(!ran.transcript().contains("T0KEN"), "the address is a secret: {}", ran.transcript());
         ran.stdout
     };
     // Nobody listens there: the standby is ready all the same, and said to be.
@@ -138,7 +138,7 @@ fn people_hear_of_a_standby_that_is_not_ready_any_more_and_that_is_again() {
 fn a_rehearsal_tries_the_move_and_leaves_names_source_and_singletons_alone() {
     let scene = both();
     let never = scene.honey(&["readiness"]).done();
-    assert!(never.stdout.contains("honey rehearse --to ovh"), "{}", never.seen());
+    assert!(never.stdout.contains("honey rehearse --to ovh"), "{}", never.transcript());
     let (names, ours, theirs) = (scene.records(), guard(&scene, "hetzner"), guard(&scene, "ovh"));
     scene.honey(&["scale", "api", "0", "--provider", "ovh"]).done();
 
@@ -147,7 +147,7 @@ fn a_rehearsal_tries_the_move_and_leaves_names_source_and_singletons_alone() {
     assert!(first["recovery_seconds"].as_f64().is_some(), "{first}");
     assert!(first["steps"][0]["text"].as_str().unwrap().contains("Deployment/api"), "{first}");
     let second = scene.honey(&["rehearse", "--to", "ovh"]).done();
-    assert!(second.stdout.contains("; last time "), "{}", second.seen());
+    assert!(second.stdout.contains("; last time "), "{}", second.transcript());
     scene.settings().bind(|| insta::assert_snapshot!("rehearsal", second.stdout));
 
     assert_eq!(scene.workers(), ["hetzner"]);
@@ -155,6 +155,6 @@ fn a_rehearsal_tries_the_move_and_leaves_names_source_and_singletons_alone() {
     let history = scene.honey(&["history", "--last", "2", "--json"]).done().json();
     assert_eq!(history["entries"][1]["what"], "rehearsal", "{history}");
     let readiness = scene.honey(&["readiness"]).done();
-    assert!(readiness.stdout.contains("everything was healthy after"), "{}", readiness.seen());
+    assert!(readiness.stdout.contains("everything was healthy after"), "{}", readiness.transcript());
     scene.is_settled();
 }

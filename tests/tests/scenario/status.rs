@@ -12,8 +12,8 @@ use crate::node::{cluster, machine};
 /// What a status calls wrong, by its word; its exit code says the same.
 fn alarms(scene: &Scene) -> Vec<Value> {
     let ran = scene.honey(&["status", "--json"]);
-    let alarms = ran.json()["alarms"].as_array().cloned().unwrap_or_else(|| panic!("{}", ran.seen()));
-    assert_eq!(ran.code, i32::from(!alarms.is_empty()), "{}", ran.seen());
+    let alarms = ran.json()["alarms"].as_array().cloned().unwrap_or_else(|| panic!("{}", ran.transcript()));
+    assert_eq!(ran.code, i32::from(!alarms.is_empty()), "{}", ran.transcript());
     alarms
 }
 
@@ -69,14 +69,14 @@ fn without_a_name_the_active_instance_is_meant() {
     let scene = both();
     assert_eq!(alarms(&scene), [] as [Value; 0], "a standby with its worker at 0 is as it should be");
     let status = scene.honey(&["status"]).done();
-    assert_eq!(first_line(&status), "honeydue: hetzner is active, ovh is standby", "{}", status.seen());
+    assert_eq!(first_line(&status), "honeydue: hetzner is active, ovh is standby", "{}", status.transcript());
     assert_eq!(scene.honey(&["plan", "--json"]).done().json()["instance"], "hetzner");
     scene.honey(&["plan", "--provider", "hetzner", "-o", "of-hetzner.plan"]).done();
 
     scene.honey(&["cutover", "--to", "ovh", "--yes"]).done();
     assert_eq!(alarms(&scene), [] as [Value; 0]);
     let status = scene.honey(&["status"]).done();
-    assert_eq!(first_line(&status), "honeydue: hetzner is standby, ovh is active", "{}", status.seen());
+    assert_eq!(first_line(&status), "honeydue: hetzner is standby, ovh is active", "{}", status.transcript());
     for command in [
         &["plan", "--json"][..],
         &["apply", "--yes", "--json"],
@@ -84,22 +84,22 @@ fn without_a_name_the_active_instance_is_meant() {
         &["etcd", "list", "--json"],
     ] {
         let ran = scene.honey(command).done();
-        assert_eq!(ran.json()["instance"], "ovh", "{}", ran.seen());
+        assert_eq!(ran.json()["instance"], "ovh", "{}", ran.transcript());
     }
     let named = scene.honey(&["plan", "--provider", "hetzner", "--json"]).done();
     assert_eq!(named.json()["instance"], "hetzner");
     // A saved plan is of the instance that it was made for.
     let saved = scene.honey(&["apply", "of-hetzner.plan"]);
-    assert!(!saved.seen().contains("ovh/"), "{}", saved.seen());
+    assert!(!saved.transcript().contains("ovh/"), "{}", saved.transcript());
 
     let access = scene.honey(&["kubeconfig"]).done();
-    assert_eq!(first_line(&access), "ovh (active)", "{}", access.seen());
-    assert!(access.stdout.contains(".honey/kubeconfig/ovh.yaml"), "{}", access.seen());
+    assert_eq!(first_line(&access), "ovh (active)", "{}", access.transcript());
+    assert!(access.stdout.contains(".honey/kubeconfig/ovh.yaml"), "{}", access.transcript());
     let access = scene.honey(&["kubeconfig", "--provider", "hetzner", "--json"]).done().json();
     assert_eq!((&access["instance"], &access["role"]), (&json!("hetzner"), &json!("standby")));
     let printed = scene.honey(&["kubeconfig", "--output", "-"]).done();
-    assert_eq!(printed.stderr.lines().next(), Some("ovh (active)"), "{}", printed.seen());
-    assert!(printed.stdout.contains("current-context: honeydue-ovh"), "{}", printed.seen());
+    assert_eq!(printed.stderr.lines().next(), Some("ovh (active)"), "{}", printed.transcript());
+    assert!(printed.stdout.contains("current-context: honeydue-ovh"), "{}", printed.transcript());
     scene.call_log_is_clean();
 }
 
@@ -135,13 +135,13 @@ fn in_the_middle_of_a_cutover_an_instance_has_to_be_named() {
 
     for command in [&["plan"][..], &["apply", "--yes"], &["kubeconfig"], &["node", "list"]] {
         let refused = scene.honey(command).ends(2);
-        assert!(refused.stderr.contains("HNY0861"), "{}", refused.seen());
-        assert!(refused.outcome().contains("honey cutover --abort"), "{}", refused.seen());
+        assert!(refused.stderr.contains("HNY0861"), "{}", refused.transcript());
+        assert!(refused.outcome().contains("honey cutover --abort"), "{}", refused.transcript());
     }
     scene.honey(&["node", "list", "--provider", "ovh"]).done();
     let status = scene.honey(&["status"]).ends(1);
-    assert_eq!(first_line(&status), "honeydue: hetzner is moving, ovh is moving", "{}", status.seen());
-    assert!(status.stdout.contains("honey cutover --resume"), "{}", status.seen());
+    assert_eq!(first_line(&status), "honeydue: hetzner is moving, ovh is moving", "{}", status.transcript());
+    assert!(status.stdout.contains("honey cutover --resume"), "{}", status.transcript());
 
     scene.honey(&["cutover", "--resume"]).done();
     assert_eq!(scene.honey(&["plan", "--json"]).done().json()["instance"], "ovh");
@@ -158,7 +158,7 @@ fn a_second_worker_is_an_alarm_and_so_is_none() {
     assert_eq!(found[0]["singleton"], "Deployment/worker");
     assert_eq!(found[0]["instances"], json!(["hetzner", "ovh"]));
     let status = scene.honey(&["status"]).ends(1);
-    assert!(status.stdout.contains("✗ the singleton Deployment/worker"), "{}", status.seen());
+    assert!(status.stdout.contains("✗ the singleton Deployment/worker"), "{}", status.transcript());
 
     scale_worker(&scene, "hetzner", 0);
     scene.until("hetzner's worker is gone", || scene.workers() == ["ovh"]);
@@ -198,7 +198,7 @@ fn an_api_that_does_not_answer_is_an_alarm_and_hides_nothing_else() {
     assert_eq!(kinds(&found), ["cluster-unreachable"], "{found:?}");
     assert_eq!(found[0]["instance"], "ovh");
     let status = scene.honey(&["status"]).ends(1);
-    assert!(status.stdout.contains("Deployment/worker"), "the other one is seen: {}", status.seen());
+    assert!(status.stdout.contains("Deployment/worker"), "the other one is seen: {}", status.transcript());
     let listed = scene.honey(&["node", "list", "--provider", "ovh"]).done();
-    assert!(listed.stdout.contains("node-3"), "{}", listed.seen());
+    assert!(listed.stdout.contains("node-3"), "{}", listed.transcript());
 }

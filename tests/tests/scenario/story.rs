@@ -10,7 +10,12 @@ fn one_file_builds_two_clusters_and_moves_between_them() {
 
     let first = scene.honey(&["plan", "--detailed-exitcode"]).ends(3);
     let count = |what: &str| first.stdout.matches(what).count();
-    assert_eq!((count("initialises the cluster"), count("joins the cluster")), (1, 2), "{}", first.seen());
+    assert_eq!(
+        (count("initialises the cluster"), count("joins the cluster")),
+        (1, 2),
+        "{}",
+        first.transcript()
+    );
     assert_eq!(event_log().created("hetzner", "server"), 0, "a plan changes nothing");
     let applied = scene.honey(&["apply", "--yes", "--json"]).done().json();
     assert_eq!(applied["result"], "done");
@@ -24,7 +29,7 @@ fn one_file_builds_two_clusters_and_moves_between_them() {
     assert_eq!(shared, [1, 1, 1, 1]);
     let empty = scene.honey(&["plan", "--detailed-exitcode"]).done();
     let text = "Plan for hetzner (active)\n\nNo changes: 97 resources are up to date.\n";
-    assert!(empty.stdout.contains(text), "{}", empty.seen());
+    assert!(empty.stdout.contains(text), "{}", empty.transcript());
     let names = scene.records();
     assert_eq!(names.len(), 4);
     assert!(names.values().all(|values| *values == scene.addresses("hetzner")), "{names:?}");
@@ -65,11 +70,11 @@ fn moved(scene: &Scene) {
 /// The names move, the worker does not, and that is said.
 fn names_alone(scene: &Scene) {
     let swapped = scene.honey(&["dns", "swap", "--to", "hetzner", "--yes"]).done();
-    assert!(swapped.seen().contains("stay"), "{}", swapped.seen());
+    assert!(swapped.transcript().contains("stay"), "{}", swapped.transcript());
     assert_eq!(scene.workers(), ["ovh"]);
     assert!(scene.records().values().all(|values| *values == scene.addresses("hetzner")));
     let again = scene.honey(&["dns", "swap", "--to", "hetzner"]).done();
-    assert!(again.stdout.contains("No changes"), "{}", again.seen());
+    assert!(again.stdout.contains("No changes"), "{}", again.transcript());
     scene.honey(&["dns", "swap", "--to", "ovh", "--yes"]).done();
     assert!(scene.records().values().all(|values| *values == scene.addresses("ovh")));
 }
@@ -78,14 +83,17 @@ fn names_alone(scene: &Scene) {
 fn taken_down(scene: &Scene) {
     let event_log = || scene.lab().event_log();
     let refused = scene.honey(&["destroy", "--provider", "ovh", "--confirm", "honeydue-ovh"]).ends(1);
-    assert!(refused.stderr.contains("HNY0830"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0830"), "{}", refused.transcript());
     let planned = scene.honey(&["destroy", "--provider", "hetzner", "--plan-only"]).done();
-    let seen = planned.seen();
-    assert!(planned.stdout.starts_with("Plan to destroy hetzner (standby; ovh is active)\n"), "{seen}");
-    assert!(!seen.contains("HNY0216"), "the names moved away, they need nothing here: {seen}");
-    assert!(seen.contains("goes with the machine") && !seen.contains("gone already"), "{seen}");
+    let transcript = planned.transcript();
+    assert!(planned.stdout.starts_with("Plan to destroy hetzner (standby; ovh is active)\n"), "{transcript}");
+    assert!(!transcript.contains("HNY0216"), "the names moved away, they need nothing here: {transcript}");
+    assert!(
+        transcript.contains("goes with the machine") && !transcript.contains("gone already"),
+        "{transcript}"
+    );
     let claim = "PersistentVolumeClaim/redis-data\n             goes with the machine; data is lost\n";
-    assert!(planned.stdout.contains(claim), "what is lost stands by itself: {seen}");
+    assert!(planned.stdout.contains(claim), "what is lost stands by itself: {transcript}");
     scene.honey(&["destroy", "--provider", "hetzner"]).ends(2);
     scene.honey(&["destroy", "--provider", "hetzner", "--confirm", "honeydue"]).ends(1);
     assert_eq!(event_log().deleted("hetzner", "server"), 0, "without its name nothing is deleted");

@@ -47,8 +47,8 @@ fn one_pod_without_logs_keeps_nobody_from_those_of_the_others() {
 fn logs_are_asked_of_the_pods_of_one_workload_and_shown_as_they_come() {
     let scene = applied();
     let path = with_kubectl(&scene, "printf '%s\\n' \"$@\"; echo 'a pod is gone' >&2; exit 3");
-    let logs = |words: &[&str]| {
-        let arguments = [&["logs"], words].concat();
+    let logs = |argv: &[&str]| {
+        let arguments = [&["logs"], argv].concat();
         Ran::of(scene.command(&arguments).env("PATH", &path).output().unwrap(), &arguments)
     };
     let pods = scene.cluster("hetzner").objects("", "pods");
@@ -66,15 +66,15 @@ fn logs_are_asked_of_the_pods_of_one_workload_and_shown_as_they_come() {
             &["--tail=7", "--since=2h", "--follow", "--previous"][..],
         ),
     ] {
-        let shown = logs(typed).ends(3);
-        assert_eq!(shown.stdout.lines().collect::<Vec<_>>(), [&always[..], expected].concat());
-        assert!(shown.stderr.contains("a pod is gone"), "{}", shown.seen());
+        let ran = logs(typed).ends(3);
+        assert_eq!(ran.stdout.lines().collect::<Vec<_>>(), [&always[..], expected].concat());
+        assert!(ran.stderr.contains("a pod is gone"), "{}", ran.transcript());
     }
     let unknown = logs(&["wbe"]).ends(1);
     assert!(
-        unknown.stderr.contains("HNY0617") && !unknown.seen().contains("--selector"),
+        unknown.stderr.contains("HNY0617") && !unknown.transcript().contains("--selector"),
         "{}",
-        unknown.seen()
+        unknown.transcript()
     );
 }
 
@@ -100,7 +100,7 @@ fn a_public_address_is_opened_at_a_terminal_and_printed_everywhere() {
     assert!(project.starts_with("https://"), "the edge has a certificate: {project}");
     assert_eq!(admin, project.replace("https://", "https://admin."));
     let refused = scene.honey(&["open", "worker"]).ends(1);
-    assert!(refused.stderr.contains("HNY0617"), "{}", refused.seen());
+    assert!(refused.stderr.contains("HNY0617"), "{}", refused.transcript());
 
     program(&scene, "browser", "echo \"$2\" > opened");
     let honey = scene.command(&[]);
@@ -109,8 +109,8 @@ fn a_public_address_is_opened_at_a_terminal_and_printed_everywhere() {
     terminal.args(["--quiet", "--return", "--command", &line, "/dev/null"]).current_dir(scene.folder());
     terminal.env_clear().envs(honey.get_envs().filter_map(|(name, value)| Some((name, value?))));
     terminal.env("BROWSER", format!("no-browser:{} --tab", scene.folder().join("browser").display()));
-    let shown = terminal.stdin(Stdio::piped()).output().unwrap();
-    assert!(shown.status.success(), "{shown:?}");
+    let ran = terminal.stdin(Stdio::piped()).output().unwrap();
+    assert!(ran.status.success(), "{ran:?}");
     assert_eq!(scene.read("opened"), admin);
 }
 

@@ -36,5 +36,5 @@ fn the_edge_asks_for_certificates_once_every_server_has_one() {
 
     scene.write("honey.toml", configuration);
     let refused = scene.honey(&["plan"]);
-    assert!(refused.code != 0 && refused.stderr.contains("HNY0677"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.stderr.contains("HNY0677"), "{}", refused.transcript());
 }

@@ -35,8 +35,11 @@ fn a_size_that_is_gone_is_refused_before_anything_is_made() {
     let scene = Scene::start();
     scene.edit("size = \"cpx22\"", "size = \"cx22\"");
     let refused = scene.honey(&["apply", "--yes"]).ends(1);
-    let seen = refused.seen();
-    assert!(seen.contains("HNY0222") && seen.contains("cpx22 (2 cores, 4 GB, 4.29 EUR"), "{seen}");
+    let transcript = refused.transcript();
+    assert!(
+        transcript.contains("HNY0222") && transcript.contains("cpx22 (2 cores, 4 GB, 4.29 EUR"),
+        "{transcript}"
+    );
     let mut made = scene.lab().event_log().objects();
     made.retain(|one| one.vendor == "hetzner");
     assert!(made.is_empty(), "{made:?}");
@@ -57,7 +60,7 @@ fn to_the_token_of_another_project_nothing_is_gone() {
     let destroy = ["destroy", "--provider", "hetzner", "--allow-active", "--confirm", "honeydue-hetzner"];
     for command in [&["apply", "--yes"][..], &destroy[..]] {
         let refused = scene.honey(command).ends(1);
-        assert!(refused.seen().contains("HNY0882"), "{}", refused.seen());
+        assert!(refused.transcript().contains("HNY0882"), "{}", refused.transcript());
     }
     assert_eq!(other.vendor("hetzner", "GET", "/v1/servers", None)["servers"], json!([]));
     scene.edit(&wrong.0, &own.0);
@@ -72,7 +75,7 @@ fn the_operators_key_is_used_under_the_name_that_the_vendor_knows() {
     let key = scene.lab().credentials().public_key.clone();
     scene.vendor("hetzner", "POST", "/v1/ssh_keys", Some(json!({"name": "my laptop", "public_key": key})));
     let plan = scene.honey(&["plan"]).done();
-    assert!(plan.seen().contains("my laptop"), "{}", plan.seen());
+    assert!(plan.transcript().contains("my laptop"), "{}", plan.transcript());
     scene.honey(&["apply", "--yes"]).done();
     scene.honey(&["plan", "--detailed-exitcode"]).done();
     scene
@@ -90,7 +93,7 @@ fn a_cluster_on_servers_that_honey_did_not_order_is_adopted_by_their_addresses()
     let other = json!({"name": "honeydue-hetzner-node-1", "server_type": "cpx22", "image": "ubuntu-24.04"});
     scene.vendor("hetzner", "POST", "/v1/servers", Some(other));
     let refused = scene.honey(&["adopt", "--provider", "hetzner", "--yes"]);
-    assert!(refused.code != 0 && refused.seen().contains("HNY0864"), "{}", refused.seen());
+    assert!(refused.code != 0 && refused.transcript().contains("HNY0864"), "{}", refused.transcript());
 }
 
 #[test]
@@ -113,7 +116,7 @@ fn references_are_filled_in_for_machines_and_manifests() {
     let has_name = |map: &serde_json::Value| map["data"].to_string().contains("prod-honeydue");
     assert!(cluster.objects("", "configmaps").iter().any(has_name), "no ConfigMap has the database's name");
     let again = scene.honey(&["plan", "--detailed-exitcode"]).done();
-    assert!(!again.stderr.contains("HNY0218"), "{}", again.seen());
+    assert!(!again.stderr.contains("HNY0218"), "{}", again.transcript());
 }
 
 #[test]
@@ -126,8 +129,8 @@ fn what_a_lost_state_forgot_is_destroyed_all_the_same() {
     let gone = scene.honey(&destroy).done();
     for (path, many) in [("servers", "servers"), ("firewalls", "firewalls"), ("ssh_keys", "ssh_keys")] {
         let left = scene.vendor("hetzner", "GET", &format!("/v1/{path}"), None);
-        assert_eq!(left[many], json!([]), "{}", gone.seen());
+        assert_eq!(left[many], json!([]), "{}", gone.transcript());
     }
     let again = scene.honey(&destroy).done();
-    assert!(again.seen().contains("nothing of it is left"), "{}", again.seen());
+    assert!(again.transcript().contains("nothing of it is left"), "{}", again.transcript());
 }

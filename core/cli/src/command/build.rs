@@ -73,8 +73,8 @@ impl Builder {
         };
         let mut command = tokio::process::Command::new(self.program());
         let output = command.args(question).arg(tag).output().await.ok()?;
-        let told = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-        (output.status.success() && !told.is_empty()).then_some(told)
+        let printed = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        (output.status.success() && !printed.is_empty()).then_some(printed)
     }
 }
 

@@ -123,15 +123,15 @@ pub(super) async fn begin(
     if !score.is_clean() {
         return Err(Failure::Diagnostics(Exit::Failed, findings(score)));
     }
-    let mut shown = planned(plan);
-    shown.diagnostics = context.output.unacknowledged(&score.warnings);
+    let mut view = planned(plan);
+    view.diagnostics = context.output.unacknowledged(&score.warnings);
     context.output.warnings(&score.warnings, &Context::reader());
     if plan_only {
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        context.output.show(|theme| view.human(theme), &view)?;
         return Ok(Exit::Done);
     }
     if !context.output.json {
-        context.output.message(&shown.human(&context.output.stderr));
+        context.output.message(&view.human(&context.output.stderr));
     }
     context.confirm(&format!("Move the active role from `{}` to `{}`?", plan.from, plan.to), yes).await?;
     let outcome = execute(&wired.session, plan, &plan.run_name()).await?;
@@ -179,11 +179,11 @@ fn name_of(step: HandoffStep) -> String {
 }
 
 /// The move went on without its names: neither its steps nor its table say that they moved.
-fn without_names(shown: &mut Cutover) {
+fn without_names(view: &mut Cutover) {
     // Where the plan had none, nobody tried.
-    let swap = if shown.names.is_empty() { StepState::Skipped } else { StepState::Failed };
-    shown.names.clear();
-    for step in &mut shown.steps {
+    let swap = if view.names.is_empty() { StepState::Skipped } else { StepState::Failed };
+    view.names.clear();
+    for step in &mut view.steps {
         if step.name == name_of(HandoffStep::Swap) {
             step.state = swap;
             "the names were not seen to move".clone_into(&mut step.text);
@@ -202,14 +202,14 @@ async fn finding(
     asked_back: bool,
 ) -> Result<Exit, Failure> {
     wired.view.finish();
-    let mut shown = plan.map(planned).unwrap_or_default();
-    shown.from = Some(outcome.from.clone());
-    shown.to.clone_from(&outcome.to);
-    shown.active = Some(outcome.active.clone());
+    let mut view = plan.map(planned).unwrap_or_default();
+    view.from = Some(outcome.from.clone());
+    view.to.clone_from(&outcome.to);
+    view.active = Some(outcome.active.clone());
     let restored = outcome.restored_because.is_some() || asked_back || outcome.active == outcome.from;
-    shown.result = if restored { RunResult::Restored } else { RunResult::Done };
+    view.result = if restored { RunResult::Restored } else { RunResult::Done };
     if restored {
-        shown.because = Some(match (outcome.failed, &outcome.restored_because) {
+        view.because = Some(match (outcome.failed, &outcome.restored_because) {
             (Some(step), Some(fault)) => format!("{} failed ({})", name_of(step), fault.code),
             (None, Some(fault)) if fault.class == FaultClass::Canceled => "it was stopped".to_owned(),
             (None, Some(fault)) => fault.message.clone(),
@@ -218,14 +218,14 @@ async fn finding(
     }
     if outcome.restored_because.is_none() && !outcome.names_by_hand.is_empty() {
         let (active, addresses) = (&outcome.active, outcome.names_by_hand.join(", "));
-        shown.next = Some(match wired.session.config.dns.is_some() {
+        view.next = Some(match wired.session.config.dns.is_some() {
             true => {
                 format!("lead the names there, once their vendor answers: `honey dns swap --to {active}`")
             }
             false => format!("lead your names to `{active}`, honey has no `[dns]`: {addresses}"),
         });
     }
-    for step in &mut shown.steps {
+    for step in &mut view.steps {
         let took = outcome.steps.iter().find(|(done, _)| name_of(*done) == step.name);
         step.state = match took {
             Some(_) if restored => StepState::Undone,
@@ -236,14 +236,14 @@ async fn finding(
         step.seconds = took.map_or(0.0, |(_, seconds)| *seconds);
     }
     if outcome.names_stayed {
-        without_names(&mut shown);
+        without_names(&mut view);
     }
-    let mut document = serde_json::to_value(&shown).unwrap_or_default();
+    let mut document = serde_json::to_value(&view).unwrap_or_default();
     document["vendor_calls"] = serde_json::json!(wired.vendor_calls());
     if let Some(fault) = &outcome.restored_because {
         document["restored_because"] = serde_json::json!(fault);
     }
-    let show = |document: &serde_json::Value| context.output.show(|theme| shown.human(theme), document);
+    let show = |document: &serde_json::Value| context.output.show(|theme| view.human(theme), document);
     if let Some(fault) = &outcome.restored_because {
         show(&document)?;
         return Err(match context.output.json {
@@ -267,7 +267,7 @@ async fn finding(
         }
         Err(failure) if !context.output.json => return Err(failure),
         Err(Failure::Diagnostics(exit, findings)) => {
-            document["diagnostics"] = serde_json::json!([shown.diagnostics.clone(), findings].concat());
+            document["diagnostics"] = serde_json::json!([view.diagnostics.clone(), findings].concat());
             Failure::Reported(exit)
         }
         Err(failure) => failure,
@@ -298,10 +298,10 @@ mod tests {
         let done =
             |name: &str| StepView { name: name.to_owned(), state: StepState::Done, ..StepView::default() };
         let steps = ["swap", "verify", "thaw"].map(done).to_vec();
-        let mut shown = Cutover { steps, names: vec![NameChange::default()], ..Cutover::default() };
-        without_names(&mut shown);
-        let states: Vec<StepState> = shown.steps.iter().map(|step| step.state).collect();
+        let mut view = Cutover { steps, names: vec![NameChange::default()], ..Cutover::default() };
+        without_names(&mut view);
+        let states: Vec<StepState> = view.steps.iter().map(|step| step.state).collect();
         assert_eq!(states, [StepState::Failed, StepState::Skipped, StepState::Done]);
-        assert!(shown.names.is_empty());
+        assert!(view.names.is_empty());
     }
 }

@@ -44,8 +44,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         let workload =
             arguments.workload.as_ref().map(|given| named(&state, &instance, given)).transpose()?;
         let events = events(&wired.session, &instance, workload.as_ref(), arguments.since).await?;
-        let shown = Events { instance, events };
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        let view = Events { instance, events };
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(Exit::Done)
     })
 }

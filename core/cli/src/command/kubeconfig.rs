@@ -85,7 +85,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         if arguments.tunnel {
             return through(context, wired, arguments, &whose, &access).await;
         }
-        let mut shown = whose.document(&access);
+        let mut document = whose.document(&access);
         let mut lines = Vec::new();
         if arguments.output.is_some() || arguments.merge.is_none() {
             let path = arguments.output.clone().unwrap_or_else(|| own_file(wired, &instance));
@@ -94,7 +94,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             } else {
                 write(&path, &access.text)?;
                 lines.push(format!("written to {}; to use it: {}", display_path(&path), export(&path)));
-                shown["file"] = json!(path);
+                document["file"] = json!(path);
             }
         }
         if let Some(file) = &arguments.merge {
@@ -105,7 +105,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             let own = if is_named { without_current(&access.text)? } else { access.text.clone() };
             let merged = merge_into(&path, &own)?;
             lines.push(summary(&path, &merged, &access.context));
-            shown["merged"] = json!({ "file": path, "changed": merged.changed, "backup": merged.backup });
+            document["merged"] = json!({ "file": path, "changed": merged.changed, "backup": merged.backup });
         }
         if to_output {
             for line in &lines {
@@ -116,7 +116,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                 Some(server) => format!("{} ({}, from {server})", access.context, access.server),
                 None => format!("{} ({})", access.context, access.server),
             };
-            context.output.show(|_| format!("{}\n{}\n{}", whose.line(), text(), lines.join("\n")), &shown)?;
+            context
+                .output
+                .show(|_| format!("{}\n{}\n{}", whose.line(), text(), lines.join("\n")), &document)?;
         }
         Ok(Exit::Done)
     })
@@ -187,9 +189,9 @@ async fn through(
         context.output.data(text.expose_str().unwrap_or_default())?;
     } else {
         write(&path, &text)?;
-        let mut shown = whose.document(access);
-        shown["tunnel"] = json!(tunnel.address);
-        shown["file"] = json!(path);
+        let mut document = whose.document(access);
+        document["tunnel"] = json!(tunnel.address);
+        document["file"] = json!(path);
         let message = format!(
             "{}\n{} through ssh at {}\nwritten to {}; to use it: {}",
             whose.line(),
@@ -198,7 +200,7 @@ async fn through(
             display_path(&path),
             export(&path)
         );
-        context.output.show(|_| message.clone(), &shown)?;
+        context.output.show(|_| message.clone(), &document)?;
     }
     context.output.message("open until Ctrl-C");
     context.cancel.canceled().await;

@@ -54,10 +54,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
 /// Opens it in the first browser that there is. One that needs the terminal gets it.
 async fn browse(url: &str, cancel: &Cancel) {
     for browser in environment::browsers() {
-        let mut words = command_line(&browser, url).into_iter();
-        let Some(program) = words.next() else { continue };
+        let mut argv = command_line(&browser, url).into_iter();
+        let Some(program) = argv.next() else { continue };
         let mut command = Command::new(program);
-        command.args(words);
+        command.args(argv);
         if lend(command, cancel).await.is_ok_and(|status| status.success()) {
             return;
         }
@@ -66,11 +66,11 @@ async fn browse(url: &str, cancel: &Cancel) {
 
 /// A browser as `BROWSER` names it, with the address in the place of `%s` or behind all.
 fn command_line(browser: &str, url: &str) -> Vec<String> {
-    let mut words: Vec<String> = browser.split_whitespace().map(|word| word.replace("%s", url)).collect();
+    let mut argv: Vec<String> = browser.split_whitespace().map(|word| word.replace("%s", url)).collect();
     if !browser.contains("%s") {
-        words.push(url.to_owned());
+        argv.push(url.to_owned());
     }
-    words
+    argv
 }
 
 #[cfg(test)]

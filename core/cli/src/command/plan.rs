@@ -198,9 +198,9 @@ async fn show_beside(
         estimate.effective = Some(session.effective_active(&planned.state, &planned.plan.instance));
     }
     if context.output.json {
-        let mut shown = document(&planned.plan, &estimate);
-        shown.looked_up_with = Some(serde_json::json!({ "vendor_calls": wired.vendor_calls() }));
-        context.output.document(&shown)?;
+        let mut json = document(&planned.plan, &estimate);
+        json.lookup_cost = Some(serde_json::json!({ "vendor_calls": wired.vendor_calls() }));
+        context.output.document(&json)?;
         return Ok(());
     }
     context.output.warnings(&planned.plan.diagnostics, &Context::reader());

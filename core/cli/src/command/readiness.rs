@@ -52,9 +52,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             (Some(webhook), Some(own)) => watch_within(&wired.session, webhook, own).await?,
             _ => each(wired, arguments, webhook.as_ref()).await?,
         };
-        let shown = view_of(context, found);
-        context.output.show(|theme| shown.human(theme), &shown)?;
-        Ok(if shown.page.outcome == Outcome::Failed { Exit::Failed } else { Exit::Done })
+        let view = view_of(context, found);
+        context.output.show(|theme| view.human(theme), &view)?;
+        Ok(if view.page.outcome == Outcome::Failed { Exit::Failed } else { Exit::Done })
     })
 }
 

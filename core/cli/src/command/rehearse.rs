@@ -50,8 +50,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         context.output.warnings(&ended.warnings, &Context::reader());
         let holds = ended.holds();
         let warnings = context.output.unacknowledged(&ended.warnings);
-        let shown = view_of(rehearsal::Rehearsal { warnings, ..ended });
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        let view = view_of(rehearsal::Rehearsal { warnings, ..ended });
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(if holds { Exit::Done } else { Exit::Failed })
     })
 }

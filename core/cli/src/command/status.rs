@@ -61,8 +61,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             return watch(context, wired).await;
         }
         let found = observe(&wired.session, |name| nodes(wired, name), None).await?;
-        let shown = display(context, wired, &found);
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        let view = display(context, wired, &found);
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(exit(&found))
     })
 }
@@ -82,10 +82,10 @@ async fn watch(context: &Context, wired: &Wired) -> Result<Exit, Failure> {
         };
         let is_read = match found {
             Ok(found) => {
-                let shown = display(context, wired, &found);
+                let view = display(context, wired, &found);
                 ending = exit(&found);
                 last = Some((asked, found));
-                context.output.refresh(|theme| shown.human(theme), &shown)?
+                context.output.refresh(|theme| view.human(theme), &view)?
             }
             Err(FlowError::Fault(fault)) if last.is_some() => {
                 ending = Exit::Failed;
@@ -233,8 +233,8 @@ mod tests {
             singleton: false,
             readiness: Readiness::Progressing { message: "4 of 5 pods are available".to_owned() },
         };
-        let shown = workload(&found);
-        assert_eq!((shown.ready, shown.wanted), (4, 5));
+        let view = workload(&found);
+        assert_eq!((view.ready, view.wanted), (4, 5));
     }
 
     #[test]
@@ -272,11 +272,11 @@ mod tests {
             ],
             ..InstanceStatus::default()
         };
-        let shown: Vec<(String, Option<bool>, bool)> =
+        let summaries: Vec<(String, Option<bool>, bool)> =
             workloads(&found).into_iter().map(|one| (one.name, one.suspended, one.singleton)).collect();
         let line = |name: &str, suspended| (name.to_owned(), suspended, true);
         assert_eq!(
-            shown,
+            summaries,
             [
                 line("Deployment/worker", None),
                 line("CronJob/digest", Some(false)),

@@ -110,9 +110,9 @@ fn an_image_that_comes_out_for_another_processor_is_built_again_without_the_cach
         std::fs::write(place.path().join("bin/processor"), processor).unwrap();
         let output = build(&place, &["api", "--tag", "trial"]);
         assert!(output.status.success(), "{output:?}");
-        let mut told: Vec<String> = builds.iter().map(|words| format!("{words} {options}")).collect();
-        told.push(format!("push {image}"));
-        assert_eq!(commands(&place), told);
+        let mut expected: Vec<String> = builds.iter().map(|command| format!("{command} {options}")).collect();
+        expected.push(format!("push {image}"));
+        assert_eq!(commands(&place), expected);
     }
 }
 
@@ -207,17 +207,17 @@ fn buildah_builds_where_it_is_the_only_one_or_is_asked_for() {
     };
     run(&[]);
     let image = "registry.example/shop/api:trial";
-    let told = [
+    let expected = [
         format!("build --platform linux/arm64 --tag {image} --target api --build-arg GO=1.26 sources"),
         format!("push {image}"),
     ];
-    assert_eq!(commands(&place), told);
+    assert_eq!(commands(&place), expected);
 
     // A docker that works, and writes nothing down.
     std::fs::copy(bin.join("buildah"), bin.join("docker")).unwrap();
     std::fs::write(bin.join("docker"), "#!/bin/sh\n").unwrap();
     run(&[]);
-    assert_eq!(commands(&place), told, "docker goes first");
+    assert_eq!(commands(&place), expected, "docker goes first");
     run(&["--builder", "buildah"]);
-    assert_eq!(commands(&place)[told.len()..], told);
+    assert_eq!(commands(&place)[expected.len()..], expected);
 }

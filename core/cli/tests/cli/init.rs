@@ -5,7 +5,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::{GOOD, TestProject, seen, stdout};
+use super::{GOOD, TestProject, stdout, transcript};
 
 /// An artifact that says what it is and does nothing.
 fn artifact(sections: &[(&str, &str)]) -> Vec<u8> {
@@ -31,16 +31,16 @@ fn init_writes_what_a_plugin_of_ones_own_says() {
     let sections = [("honey:interface", "0.1"), ("honey:manifest", MANIFEST), ("honey:kinds", "[]")];
     std::fs::write(place.path().join("silent.wasm"), artifact(&sections)).unwrap();
     let silent = place.run(&["init", "--provider", "./silent.wasm"]);
-    assert_eq!(silent.status.code(), Some(2), "{}", seen(&silent));
+    assert_eq!(silent.status.code(), Some(2), "{}", transcript(&silent));
     assert!(!place.path().join("honey.toml").exists());
 
     let sections = [&sections[..], &[("honey:init", INIT)]].concat();
     std::fs::write(place.path().join("mine.wasm"), artifact(&sections)).unwrap();
     let output = place.run(&["init", "--provider", "./mine.wasm", "--name", "shop"]);
     assert!(
-        seen(&output).contains("set MINE_TOKEN in the environment: made in the cellar"),
+        transcript(&output).contains("set MINE_TOKEN in the environment: made in the cellar"),
         "{}",
-        seen(&output)
+        transcript(&output)
     );
     let path = place.path().join("honey.toml");
     let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
@@ -72,7 +72,7 @@ fn init_writes_a_path_with_any_signs_so_that_honey_reads_it() {
         let key = format!("{identity}.pub");
         std::fs::write(place.path().join(&key), "ssh-ed25519 AAAA \"me\"\n").unwrap();
         let output = place.run(&["init", "--name", "shop", "--provider", "hetzner", "--ssh-key", &key]);
-        assert_eq!(output.status.code(), Some(0), "{}", seen(&output));
+        assert_eq!(output.status.code(), Some(0), "{}", transcript(&output));
         let path = place.path().join("honey.toml");
         let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
         assert_eq!(loaded.config.instances["hetzner"].ssh.identity, Some(identity));
@@ -94,13 +94,13 @@ fn a_stack_may_lie_elsewhere_below_the_operators_home() {
         home.command(arguments).current_dir(&project).env("HOME", home.path()).output().unwrap()
     };
     let written = run(&["init", "--name", "shop", "--stack", stack.to_str().unwrap()]);
-    assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+    assert_eq!(written.status.code(), Some(0), "{}", transcript(&written));
     let path = project.join("honey.toml");
     let text = std::fs::read_to_string(&path).unwrap();
     let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
     assert_eq!(loaded.config.stack.as_ref().unwrap().source, "~/shop/k8s");
     let read = run(&["stack", "inspect", "~/shop/k8s"]);
-    assert!(stdout(&read).contains("1 ConfigMap"), "{}", seen(&read));
+    assert!(stdout(&read).contains("1 ConfigMap"), "{}", transcript(&read));
     // What the Ingress serves is proposed for [dns], by both.
     for proposed in [text, stdout(&read)] {
         assert!(proposed.contains("# zone = \"shop.example\"\n# names = [\"@\", \"www\"]\n"), "{proposed}");
@@ -116,7 +116,7 @@ fn the_images_of_a_stack_are_proposed_by_their_containers() {
     std::fs::create_dir_all(place.path().join("k8s")).unwrap();
     std::fs::write(place.path().join("k8s/web.yaml"), web).unwrap();
     let written = place.run(&["init", "--name", "shop", "--stack", "k8s"]);
-    assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+    assert_eq!(written.status.code(), Some(0), "{}", transcript(&written));
     let text = std::fs::read_to_string(place.path().join("honey.toml")).unwrap();
     assert!(text.contains("# [stack.images]\n# web = \"registry.example/shop/web:1\"\n"), "{text}");
 }
@@ -132,9 +132,9 @@ fn a_stack_names_the_program_that_renders_it_where_that_is_missing() {
         std::fs::write(place.path().join("k8s").join(file), text).unwrap();
         let mut command = place.command(&["init", "--name", "shop", "--stack", "k8s"]);
         let refused = command.env("PATH", place.path()).output().unwrap();
-        assert!(!refused.status.success(), "{}", seen(&refused));
-        for words in ["HNY0636", missing, "install"] {
-            assert!(seen(&refused).contains(words), "{words}: {}", seen(&refused));
+        assert!(!refused.status.success(), "{}", transcript(&refused));
+        for expected in ["HNY0636", missing, "install"] {
+            assert!(transcript(&refused).contains(expected), "{expected}: {}", transcript(&refused));
         }
     }
 }
@@ -162,7 +162,7 @@ fn what_init_suggests_is_accepted() {
 fn a_second_configuration_of_a_folder_is_a_project_of_its_own() {
     let place = TestProject::with(GOOD);
     let written = place.run(&["init", "--config", "staging.toml"]);
-    assert!(stdout(&written).contains("`honey plan --config staging.toml`"), "{}", seen(&written));
+    assert!(stdout(&written).contains("`honey plan --config staging.toml`"), "{}", transcript(&written));
     let path = place.path().join("staging.toml");
     let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
     assert!(loaded.config.project.name.ends_with("-staging"), "{}", loaded.config.project.name);
@@ -180,7 +180,7 @@ fn configurations_of_one_folder_are_different_projects_whatever_they_are_called(
     let (mut names, mut states) = (BTreeSet::new(), BTreeSet::new());
     for file in ["honey.toml", "staging.toml", "прод.toml", "тест.toml"] {
         let written = place.command(&["init", "--config", file]).current_dir(&folder).output().unwrap();
-        assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+        assert_eq!(written.status.code(), Some(0), "{}", transcript(&written));
         let path = folder.join(file);
         let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
         assert!(names.insert(loaded.config.project.name.clone()), "{file}: {names:?}");
@@ -200,7 +200,7 @@ fn folders_are_different_projects_whatever_they_are_called() {
         // The name is that of the configuration's folder, wherever the operator stands.
         let written =
             place.command(&["init", "--config", "../honey.toml"]).current_dir(&deploy).output().unwrap();
-        assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+        assert_eq!(written.status.code(), Some(0), "{}", transcript(&written));
         let path = place.path().join(folder).join("honey.toml");
         let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
         assert!(names.insert(loaded.config.project.name.clone()), "{folder}: {names:?}");
@@ -218,7 +218,7 @@ fn a_stack_beside_the_folder_of_the_configuration_is_found_in_a_clone() {
     let manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n";
     std::fs::write(place.path().join("k8s/a.yaml"), manifest).unwrap();
     let written = place.run(&["init", "--name", "shop", "--config", "deploy/honey.toml", "--stack", "k8s"]);
-    assert_eq!(written.status.code(), Some(0), "{}", seen(&written));
+    assert_eq!(written.status.code(), Some(0), "{}", transcript(&written));
     let path = place.path().join("deploy/honey.toml");
     let loaded = honey_config::load(honey_config::LoadOptions { path, ..Default::default() }).unwrap();
     assert_eq!(loaded.config.stack.as_ref().unwrap().source, "../k8s");
@@ -232,6 +232,10 @@ fn init_leaves_no_half_of_a_configuration_behind() {
     let mut command = Command::new("bash");
     command.args(["-c", &script]).current_dir(place.path()).env_clear().stdin(Stdio::null());
     let refused = command.output().unwrap();
-    assert!(refused.status.code() == Some(1) && seen(&refused).contains("HNY0906"), "{}", seen(&refused));
+    assert!(
+        refused.status.code() == Some(1) && transcript(&refused).contains("HNY0906"),
+        "{}",
+        transcript(&refused)
+    );
     assert_eq!(place.run(&["init"]).status.code(), Some(0));
 }

@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use super::{TestProject, VALUES, seen, stdout};
+use super::{TestProject, VALUES, stdout, transcript};
 
 /// Stands for `helm template RELEASE CHART --namespace NAMESPACE`, which takes `default` for an empty one. The chart has a
 /// worker that is called after its release, and writes the namespace that it is given.
@@ -29,7 +29,7 @@ fn program(place: &TestProject, name: &str, script: &str) {
 /// What a command prints on a machine that has no other programs than those of the place.
 fn printed(place: &TestProject, arguments: &[&str]) -> String {
     let output = place.command(arguments).env("PATH", place.path().join("bin")).output().unwrap();
-    assert!(output.status.success(), "{}", seen(&output));
+    assert!(output.status.success(), "{}", transcript(&output));
     stdout(&output)
 }
 
@@ -83,18 +83,18 @@ fn a_chart_is_proposed_for_the_kubernetes_and_with_the_parameters_of_a_plan() {
     // Writes down its words, and the values on its input.
     let notes = "read -r values\necho \"$* $values\" > \"${0%/*}/told\"\n";
     program(&place, "helm", &format!("{notes}{HELM}"));
-    let told = |arguments: &[&str]| {
+    let renderer_arguments = |arguments: &[&str]| {
         printed(&place, arguments);
         fs::read_to_string(place.path().join("bin/told")).unwrap()
     };
-    let first = told(&["init", "--name", "shop", "--stack", "chart"]);
+    let first = renderer_arguments(&["init", "--name", "shop", "--stack", "chart"]);
     let written = fs::read_to_string(place.path().join("honey.toml")).unwrap();
     let version = first.split("--kube-version ").nth(1).unwrap().split_whitespace().next().unwrap();
     assert!(written.contains(&format!("version = \"{version}\"")), "{first}");
 
     let stack = "[stack]\nsource = \"chart\"\nnamespace = \"shop\"\nparameters = { color = \"blue\" }\n";
     write(&place, "honey.toml", &format!("{VALUES}[cluster.k3s]\nversion = \"v1.33.1+k3s1\"\n{stack}"));
-    let second = told(&["stack", "inspect", "chart"]);
+    let second = renderer_arguments(&["stack", "inspect", "chart"]);
     assert!(second.contains("--kube-version v1.33.1") && second.contains("blue"), "{second}");
 }
 

@@ -5,7 +5,7 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use super::{TestProject, VALUES, seen};
+use super::{TestProject, VALUES, transcript};
 
 /// As `honey … | head` sees it, where `head` has ended already.
 fn without_reader(place: &TestProject, arguments: &[&str]) -> Output {
@@ -27,8 +27,8 @@ fn a_reader_that_has_seen_enough_stops_no_work_and_changes_no_exit_code() {
     let pending = ["plan", "--detailed-exitcode"];
     assert_eq!(without_reader(&place, &pending).status.code(), Some(3));
     let applied = without_reader(&place, &["apply", "--yes"]);
-    assert_eq!(applied.status.code(), Some(0), "{}", seen(&applied));
-    assert_eq!(place.run(&pending).status.code(), Some(0), "it was applied: {}", place.seen(&pending));
+    assert_eq!(applied.status.code(), Some(0), "{}", transcript(&applied));
+    assert_eq!(place.run(&pending).status.code(), Some(0), "it was applied: {}", place.transcript(&pending));
 }
 
 /// What somebody at a terminal sees who presses Ctrl-C when asked, and the exit code.
@@ -40,13 +40,13 @@ fn interrupted_at_a_question(place: &TestProject, arguments: &str) -> (Option<i3
     command.current_dir(place.path()).env_clear().stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut terminal = command.spawn().unwrap();
     let (mut keys, mut screen) = (terminal.stdin.take().unwrap(), terminal.stdout.take().unwrap());
-    let (mut seen, mut next) = (Vec::new(), [0]);
-    while !seen.ends_with(b"[y/N] ") && screen.read(&mut next).unwrap() == 1 {
-        seen.extend(next);
+    let (mut received, mut next) = (Vec::new(), [0]);
+    while !received.ends_with(b"[y/N] ") && screen.read(&mut next).unwrap() == 1 {
+        received.extend(next);
     }
     let _ = keys.write_all(b"\x03");
-    screen.read_to_end(&mut seen).unwrap();
-    (terminal.wait().unwrap().code(), String::from_utf8(seen).unwrap())
+    screen.read_to_end(&mut received).unwrap();
+    (terminal.wait().unwrap().code(), String::from_utf8(received).unwrap())
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn ctrl_c_ends_a_question() {
     let (code, screen) = interrupted_at_a_question(&place, "apply");
     assert!(code == Some(1) && screen.contains("HNY0903"), "{code:?}\n{screen}");
     let after = place.run(&["plan", "--detailed-exitcode"]);
-    assert_eq!(after.status.code(), Some(3), "nothing was applied: {}", seen(&after));
+    assert_eq!(after.status.code(), Some(3), "nothing was applied: {}", transcript(&after));
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_terminal_that_closes_stops_honey_as_ctrl_c_does() {
 fn a_watched_status_goes_on_after_a_state_that_could_not_be_read() {
     let place = TestProject::with(VALUES);
     let applied = place.run(&["apply", "--yes"]);
-    assert!(applied.status.success(), "{}", seen(&applied));
+    assert!(applied.status.success(), "{}", transcript(&applied));
     let mut command = place.command(&["status", "--watch", "--json"]);
     let mut honey = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let mut lines = BufReader::new(honey.stdout.take().unwrap()).lines();

@@ -13,14 +13,14 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
         if of_a_plugin || codes::is_warning(code) {
             continue;
         }
-        let shown = visible(code, 40);
+        let escaped = visible(code, 40);
         let (summary, help) = match codes::page(code) {
             Some(_) => (
-                format!("{shown} is an error, and errors cannot be acknowledged"),
-                format!("`honey explain {shown}` says what to do about it"),
+                format!("{escaped} is an error, and errors cannot be acknowledged"),
+                format!("`honey explain {escaped}` says what to do about it"),
             ),
             None => (
-                format!("there is no warning `{shown}`"),
+                format!("there is no warning `{escaped}`"),
                 suggest::help(code, codes::WARNINGS.iter().map(Code::as_str), ""),
             ),
         };

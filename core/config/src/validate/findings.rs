@@ -42,7 +42,7 @@ pub(super) fn missing<'a>(
     known: impl IntoIterator<Item = &'a str> + Clone,
     nothing: &str,
 ) -> Diagnostic {
-    let shown = visible(name, 80);
-    Diagnostic::error(code, format!("there is no {what} `{shown}`"))
+    let escaped = visible(name, 80);
+    Diagnostic::error(code, format!("there is no {what} `{escaped}`"))
         .with_help(suggest::help(name, known, nothing))
 }

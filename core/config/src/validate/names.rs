@@ -125,7 +125,7 @@ fn dns(config: &Config, findings: &mut Findings) {
             }),
         );
     }
-    let mut seen = BTreeSet::new();
+    let mut unique = BTreeSet::new();
     for (index, name) in dns.names.iter().enumerate() {
         let at = path::at(&path::of(&["dns", "names"]), index);
         let relative = name.strip_prefix("*.").unwrap_or(name);
@@ -146,7 +146,7 @@ fn dns(config: &Config, findings: &mut Findings) {
                 .with_help("names are relative to the zone: `api`, or `@` for the zone itself");
             let finding = Finding::new(diagnostic, at, Focus::Value);
             findings.add(finding.needing(path::of(&["dns", "zone"])));
-        } else if !seen.insert(name) {
+        } else if !unique.insert(name) {
             let summary = format!("`{}` stands twice in `dns.names`", visible(name, 80));
             findings.value(at, Diagnostic::error(codes::DUPLICATE_NAME, summary));
         }

@@ -13,23 +13,24 @@ use crate::{
 pub(super) fn check(config: &Config, findings: &mut Findings) {
     for (name, source) in &config.secrets {
         let at = path::of(&["secrets", name]);
-        let shown = path::render(&at);
+        let display_path = path::render(&at);
         match source.origin() {
             Some(SecretOrigin::Env(variable)) if !is_variable(variable) => {
                 let help = "the variable's name, as in { env = \"HCLOUD_TOKEN\" }, not the secret itself";
-                let summary = format!("`{shown}` names no environment variable");
+                let summary = format!("`{display_path}` names no environment variable");
                 let diagnostic = Diagnostic::error(codes::UNKNOWN_SECRET, summary).with_help(help);
                 findings.add(
                     Finding::new(diagnostic, at, Focus::Key).needing(path::of(&["secrets", name, "env"])),
                 );
             }
             Some(SecretOrigin::File("") | SecretOrigin::Age("")) => {
-                let diagnostic = Diagnostic::error(codes::UNKNOWN_SECRET, format!("`{shown}` names no file"));
+                let diagnostic =
+                    Diagnostic::error(codes::UNKNOWN_SECRET, format!("`{display_path}` names no file"));
                 findings.add(Finding::new(diagnostic, at, Focus::Key).needing_inside());
             }
             Some(SecretOrigin::Age(_)) if config.state.keys.is_none() => {
                 let summary =
-                    format!("`{shown}` is encrypted, and `[state.keys]` names no key that opens it");
+                    format!("`{display_path}` is encrypted, and `[state.keys]` names no key that opens it");
                 let diagnostic = Diagnostic::error(codes::UNKNOWN_SECRET, summary);
                 let diagnostic = diagnostic.with_help("`honey state key` makes a pair of keys");
                 let finding = Finding::new(diagnostic, at, Focus::Key);
@@ -48,14 +49,14 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
             None => {
                 let count = source.origins().len();
                 let summary = format!(
-                    "`{shown}` needs exactly one of `env`, `file`, `age`, `command`, `cluster`, `generate`, it has {count}"
+                    "`{display_path}` needs exactly one of `env`, `file`, `age`, `command`, `cluster`, `generate`, it has {count}"
                 );
                 let finding = Finding::new(Diagnostic::error(codes::WRONG_VALUE, summary), at, Focus::Key);
                 findings.add(finding.needing_inside());
             }
         }
         if source.entry.is_some() && source.age.is_none() {
-            let summary = format!("`{shown}.entry` is one of an `age` file, and there is none");
+            let summary = format!("`{display_path}.entry` is one of an `age` file, and there is none");
             let diagnostic = Diagnostic::error(codes::WRONG_VALUE, summary).with_help("leave `entry` out");
             let at = path::of(&["secrets", name]);
             findings.add(Finding::new(diagnostic, at, Focus::Key).needing_inside());

@@ -49,10 +49,10 @@ fn bad(text: impl AsRef<[u8]>, adjust: impl FnOnce(&mut LoadOptions)) -> String 
     let mut options = folder.options();
     adjust(&mut options);
     let problems = load(options).expect_err("it should be refused");
-    shown(&problems, &folder)
+    render_problems(&problems, &folder)
 }
 
-fn shown(problems: &[Diagnostic], folder: &Folder) -> String {
+fn render_problems(problems: &[Diagnostic], folder: &Folder) -> String {
     let line = |problem: &Diagnostic| {
         let place = problem
             .source

@@ -45,8 +45,8 @@ pub(crate) fn plan(desired: &Desired, driver: &FakeDriver, state: &State) -> Pla
     let objects = driver.objects();
     let mut observed = Observed::default();
     for address in desired.resources.keys().chain(state.resources.keys()) {
-        let seen = objects.get(address).cloned().map(Box::new);
-        observed.resources.insert(address.clone(), seen.map_or(Observation::Absent, Observation::Found));
+        let object = objects.get(address).cloned().map(Box::new);
+        observed.resources.insert(address.clone(), object.map_or(Observation::Absent, Observation::Found));
     }
     let schema: KindSchema = serde_json::from_value(
         json!({"kind": "thing", "version": 1, "fields": {"region": {"immutable": "a thing cannot move"}}}),

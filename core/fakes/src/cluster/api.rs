@@ -188,14 +188,14 @@ impl Cluster for FakeCluster {
         name: &ObjectName,
         patch: &Value,
     ) -> Result<(), Fault> {
-        let (shown, name, patch) = (display_name(name), full(name), patch.clone());
+        let (label, name, patch) = (display_name(name), full(name), patch.clone());
         let work = move |one: &mut One| {
             let mut after = one.objects.get(&name).cloned().ok_or_else(|| missing(&name))?;
             merge(&mut after, &patch);
             admit(&one.objects, &name, &after)?;
             one.objects.patch(&name, &patch)
         };
-        self.send("merge-patch", shown, work).await
+        self.send("merge-patch", label, work).await
     }
 
     async fn patch_status(
@@ -204,8 +204,8 @@ impl Cluster for FakeCluster {
         name: &ObjectName,
         patch: &Value,
     ) -> Result<(), Fault> {
-        let (shown, name, patch) = (display_name(name), full(name), patch.clone());
-        self.send("patch-status", shown, move |one: &mut One| one.objects.patch(&name, &patch)).await
+        let (label, name, patch) = (display_name(name), full(name), patch.clone());
+        self.send("patch-status", label, move |one: &mut One| one.objects.patch(&name, &patch)).await
     }
 
     async fn namespaced(

@@ -21,8 +21,9 @@ fn is_guarded(budget: &Value, pod: &Value) -> bool {
 }
 
 /// Tells a pod to end, unless `minAvailable` of a budget would not be there without it.
-pub(super) fn evict(objects: &mut Objects, name: &ObjectName, seen: &Value) -> Eviction {
-    let Some(pod) = objects.get(name).filter(|pod| pod["metadata"]["uid"] == seen["metadata"]["uid"]) else {
+pub(super) fn evict(objects: &mut Objects, name: &ObjectName, observed: &Value) -> Eviction {
+    let Some(pod) = objects.get(name).filter(|pod| pod["metadata"]["uid"] == observed["metadata"]["uid"])
+    else {
         return Eviction::Gone;
     };
     for (budget, object) in

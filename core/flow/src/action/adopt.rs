@@ -78,33 +78,33 @@ pub async fn prepare(session: &Session, instance: &str) -> Result<Adoption, Flow
         let context = context(session, instance, server);
         async move { k3s_server::inspect(&session.own.connections, &context, &server.k3s).await }
     });
-    let seen: Vec<InspectedNode> = futures::future::try_join_all(observations).await?;
-    one_cluster(&all, &seen)?;
+    let inspected: Vec<InspectedNode> = futures::future::try_join_all(observations).await?;
+    one_cluster(&all, &inspected)?;
     pull(session, instance, None).await?;
     let cluster = session.cluster(instance).await?;
     let context = session.reading(&kubeconfig_address(instance));
     let nodes = cluster.list(&context, "v1", "Node", None, "").await?;
-    keep_addresses(&all, &seen, &nodes)?;
+    keep_addresses(&all, &inspected, &nodes)?;
     // A node that is alone has no other one's pods to reach.
-    if seen.len() > 1 {
-        seen.iter().try_for_each(|one| k3s_server::keeps_backend(&one.differences))?;
+    if inspected.len() > 1 {
+        inspected.iter().try_for_each(|one| k3s_server::keeps_backend(&one.differences))?;
     }
     all_named(&all, &nodes)?;
     stack(session, instance, &state).await?;
     let singletons = session.singletons.get();
     let live = singleton_status::observe(cluster.as_ref(), &context, &state, instance, singletons).await?;
     let running: Vec<String> = live.into_iter().filter(SingletonStatus::runs).map(|one| one.name).collect();
-    let found = |(server, seen): (&Server, InspectedNode)| ServerFound {
+    let found = |(server, inspected): (&Server, InspectedNode)| ServerFound {
         name: server.name.clone(),
-        node: seen.facts.k3s.node_name,
+        node: inspected.facts.k3s.node_name,
         address: server.target.address.clone(),
-        version: seen.facts.k3s.version,
-        adopted: seen.ours,
-        differences: seen.differences,
+        version: inspected.facts.k3s.version,
+        adopted: inspected.ours,
+        differences: inspected.differences,
     };
     Ok(Adoption {
         instance: instance.to_owned(),
-        servers: all.iter().zip(seen).map(found).collect(),
+        servers: all.iter().zip(inspected).map(found).collect(),
         active: active(&state, instance, running.is_empty() && singletons.is_some()),
         running,
         recorded: state.active,
@@ -181,18 +181,18 @@ fn refuse<T>(text: String) -> Result<T, FlowError> {
     Err(FlowError::refused(Diagnostic::error(codes::NO_SUCH_CLUSTER, text).with_help(help).at("instances")))
 }
 
-fn one_cluster(all: &[Server], seen: &[InspectedNode]) -> Result<(), FlowError> {
-    let first = &seen[0].facts.k3s.cluster_ca;
-    match seen.iter().position(|one| one.facts.k3s.cluster_ca != *first) {
+fn one_cluster(all: &[Server], inspected: &[InspectedNode]) -> Result<(), FlowError> {
+    let first = &inspected[0].facts.k3s.cluster_ca;
+    match inspected.iter().position(|one| one.facts.k3s.cluster_ca != *first) {
         Some(other) => refuse(format!("{} and {} belong to two clusters", all[0].name, all[other].name)),
         None => Ok(()),
     }
 }
 
 /// Somebody may have told k3s an address on its command line, or left the choice to it.
-fn keep_addresses(all: &[Server], seen: &[InspectedNode], nodes: &[Value]) -> Result<(), Fault> {
-    for (server, seen) in all.iter().zip(seen).filter(|(server, _)| server.is_server()) {
-        let is_its = |node: &&Value| node["metadata"]["name"] == seen.facts.k3s.node_name.as_str();
+fn keep_addresses(all: &[Server], inspected: &[InspectedNode], nodes: &[Value]) -> Result<(), Fault> {
+    for (server, inspected) in all.iter().zip(inspected).filter(|(server, _)| server.is_server()) {
+        let is_its = |node: &&Value| node["metadata"]["name"] == inspected.facts.k3s.node_name.as_str();
         if let Some(known) = nodes.iter().find(is_its).and_then(address_of) {
             k3s_server::keeps_address(&server.k3s, known)?;
         }

@@ -57,7 +57,7 @@ pub async fn plan(
     let state = with_unrecorded(session, instance, state).await?;
     let desired = nothing(&state, instance);
     let observed = observe_scopes(session, &desired, &state).await?;
-    refuse(unseen_names(&observed, &state, &options.allow_destroy))?;
+    refuse(unobservable_names(&observed, &state, &options.allow_destroy))?;
     let options = allowing_all(options, &desired, &state);
     let settled = settled(&state, instance);
     let left = external_resources::left(session, instance, &state).await;
@@ -162,12 +162,12 @@ fn of_another_project(observed: &Observed, state: &State) -> Option<Diagnostic> 
 
 /// Public names whose zone the plugin does not see. They would only be forgotten, and lead to whoever gets the addresses of
 /// the machines next. Of those in `gone` the operator says that they may.
-fn unseen_names(observed: &Observed, state: &State, gone: &[Address]) -> Option<Diagnostic> {
+fn unobservable_names(observed: &Observed, state: &State, gone: &[Address]) -> Option<Diagnostic> {
     let is_one = |(address, record): &(&Address, &Record)| {
         let stays = record.adopted || record.keep;
         record.kind == RECORD_SET && address.scope() == "dns" && !stays && !gone.contains(address)
     };
-    let unseen: Vec<(&Address, &Fault)> = state
+    let unobservable: Vec<(&Address, &Fault)> = state
         .resources
         .iter()
         .filter(is_one)
@@ -176,16 +176,16 @@ fn unseen_names(observed: &Observed, state: &State, gone: &[Address]) -> Option<
             _ => None,
         })
         .collect();
-    let (_, fault) = unseen.first()?;
-    let names: Vec<&str> = unseen.iter().map(|(address, _)| address.as_str()).collect();
+    let (_, fault) = unobservable.first()?;
+    let names: Vec<&str> = unobservable.iter().map(|(address, _)| address.as_str()).collect();
     let text = format!(
         "{} would lead to whoever gets the addresses of these machines next: {}",
         listed(&names, 2),
         fault.message
     );
-    let seen = fault.help.as_deref().unwrap_or("the plugin's token has to see the zone");
+    let advice = fault.help.as_deref().unwrap_or("the plugin's token has to see the zone");
     let help = format!(
-        "{seen}; where the zone was abandoned, go ahead with `--allow-destroy {}`",
+        "{advice}; where the zone was abandoned, go ahead with `--allow-destroy {}`",
         names.join(" --allow-destroy ")
     );
     Some(Diagnostic::error(codes::NOT_OBSERVABLE, text).with_help(help))
@@ -235,22 +235,22 @@ mod tests {
         let found = Found::new("1", json!({}), json!({}), Ownership::Ours);
         let mut state = State::empty("l");
         state.resources.insert(name.clone(), Record::of_found("record-set", "names", &found, Vec::new()));
-        let refused = |seen: Observation, gone: &[Address]| {
+        let refused = |observation: Observation, gone: &[Address]| {
             let mut observed = Observed::default();
-            observed.resources.insert(name.clone(), seen);
-            super::unseen_names(&observed, &state, gone)
+            observed.resources.insert(name.clone(), observation);
+            super::unobservable_names(&observed, &state, gone)
         };
         let fault = Fault::new(
             FaultClass::NotFound,
             honey_model::Code::read("names::no-such-zone"),
             "no zone is visible",
         );
-        let unseen = || Observation::Failed(Box::new(fault.clone()));
-        let finding = refused(unseen(), &[]).unwrap();
+        let unobservable = || Observation::Failed(Box::new(fault.clone()));
+        let finding = refused(unobservable(), &[]).unwrap();
         assert_eq!(finding.code, "HNY0206");
         let help = finding.help.unwrap();
         assert!(help.contains("`--allow-destroy dns/shop.example/A/www`"), "{help}");
-        assert_eq!(refused(unseen(), std::slice::from_ref(&name)), None, "the zone was abandoned");
+        assert_eq!(refused(unobservable(), std::slice::from_ref(&name)), None, "the zone was abandoned");
         assert_eq!(refused(Observation::Absent, &[]), None);
         assert_eq!(refused(Observation::Found(Box::new(found.clone())), &[]), None);
     }

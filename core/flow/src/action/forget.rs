@@ -35,9 +35,9 @@ pub async fn prepare(session: &Session, instance: &str) -> Result<Remembered, Fl
         Err(FlowError::refused(Diagnostic::error(code, text).with_help(help)))
     };
     let state = session.state().await?;
-    let (shown, recorded) = (visible(instance, 80), of(&state, instance));
+    let (display_name, recorded) = (visible(instance, 80), of(&state, instance));
     if recorded.is_empty() {
-        let text = format!("nothing is recorded of `{shown}`");
+        let text = format!("nothing is recorded of `{display_name}`");
         return refused(codes::NO_SUCH_INSTANCE, text, "`honey status` lists what there is".to_owned());
     }
     let is_part = match &state.active {
@@ -46,19 +46,21 @@ pub async fn prepare(session: &Session, instance: &str) -> Result<Remembered, Fl
         Active::Nobody | Active::Elsewhere => false,
     };
     if is_part {
-        let text = format!("`{shown}` is the active instance, or a cutover is under way that it is part of");
+        let text =
+            format!("`{display_name}` is the active instance, or a cutover is under way that it is part of");
         let help = "`honey failover --to NAME` makes a standby the active one".to_owned();
         return refused(codes::INSTANCE_IN_USE, text, help);
     }
     if session.config.instances.contains_key(instance) {
-        let text = format!("the configuration has `{shown}`");
+        let text = format!("the configuration has `{display_name}`");
         let help =
             format!("`honey destroy --provider {instance}` removes it, and what its vendor still has of it");
         return refused(codes::INSTANCE_NOT_GONE, text, help);
     }
-    if let Some(Answer::Said { .. }) = epoch::ask_all(session, &state).await.get(instance) {
-        let text = format!("the cluster of `{shown}` answers: it is not gone");
-        let help = format!("put [instances.{shown}] back, and `honey destroy --provider {shown}`");
+    if let Some(Answer::Reported { .. }) = epoch::ask_all(session, &state).await.get(instance) {
+        let text = format!("the cluster of `{display_name}` answers: it is not gone");
+        let help =
+            format!("put [instances.{display_name}] back, and `honey destroy --provider {display_name}`");
         return refused(codes::INSTANCE_NOT_GONE, text, help);
     }
     let is_elsewhere =

@@ -72,7 +72,7 @@ pub async fn run(session: &Session, record: &EpochRecord, overtaken: Option<&str
         }
         let mut state = session.state().await?;
         for (name, answer) in epoch::ask_all(session, &state).await {
-            if matches!(answer, Answer::Said { .. }) {
+            if matches!(answer, Answer::Reported { .. }) {
                 epoch::settle(session, &name, record).await?;
                 stopped_have_ended(session, &state, &name).await?;
             }
@@ -124,7 +124,7 @@ fn choose(
     let (mut running, mut newest): (Vec<&String>, Option<&EpochRecord>) = (Vec::new(), None);
     for (name, answer) in instances {
         match answer {
-            Answer::Said { record, running: singletons } => {
+            Answer::Reported { record, running: singletons } => {
                 if !singletons.is_empty() {
                     running.push(name);
                 }
@@ -202,7 +202,10 @@ mod tests {
 
     fn answered(record: Option<(&str, u64)>, runs: bool) -> Answer {
         let record = record.map(|(active, epoch)| EpochRecord { active: active.to_owned(), epoch });
-        Answer::Said { record, running: runs.then(|| "Deployment/worker".to_owned()).into_iter().collect() }
+        Answer::Reported {
+            record,
+            running: runs.then(|| "Deployment/worker".to_owned()).into_iter().collect(),
+        }
     }
 
     fn chosen(

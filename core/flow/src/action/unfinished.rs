@@ -165,8 +165,8 @@ async fn uncordon(session: &Session, instance: &str, ledger: &Ledger) {
     }
     let context = CallContext { deadline: OPEN_LIMIT, ..session.reading(&kubeconfig_address(instance)) };
     for node in nodes {
-        let opened = async { session.cluster(instance).await?.cordon(&context, &node, false).await };
-        if let Err(fault) = opened.await
+        let uncordoned = async { session.cluster(instance).await?.cordon(&context, &node, false).await };
+        if let Err(fault) = uncordoned.await
             && fault.class != FaultClass::NotFound
         {
             let message = format!(

@@ -22,7 +22,8 @@ pub enum Answer {
         why: String,
     },
     /// It answers.
-    Said {
+    #[serde(rename = "said")]
+    Reported {
         /// Who is active, as the cluster was told.
         record: Option<EpochRecord>,
         /// Singletons that run there: `Deployment/worker`.

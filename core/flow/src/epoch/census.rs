@@ -86,7 +86,7 @@ async fn question(
     let record = super::recorded(&context, cluster).await?;
     let all = singleton_status::observe(cluster, &context, state, instance, session.singletons.get()).await?;
     let running = all.into_iter().filter(SingletonStatus::runs).map(|one| one.name).collect();
-    Ok(Answer::Said { record, running })
+    Ok(Answer::Reported { record, running })
 }
 
 pub(super) fn context(session: &Session, instance: &str) -> CallContext {

@@ -28,7 +28,7 @@ pub fn judge(
 /// The newest record that the state does not know of.
 pub fn newer(active: &Active, answers: &BTreeMap<String, Answer>) -> Option<Diagnostic> {
     let records = answers.iter().filter_map(|(name, answer)| match answer {
-        Answer::Said { record: Some(record), .. } => Some((name, record)),
+        Answer::Reported { record: Some(record), .. } => Some((name, record)),
         _ => None,
     });
     let is_news = |(name, record): &(&String, &EpochRecord)| {
@@ -83,7 +83,7 @@ pub(crate) fn has_arrived(active: &Active, name: &str, record: &EpochRecord) -> 
 
 fn obstacle(name: &str, answer: &Answer, off: bool) -> Option<Diagnostic> {
     match answer {
-        Answer::Said { running, .. } if !running.is_empty() => {
+        Answer::Reported { running, .. } if !running.is_empty() => {
             let list: Vec<String> = running.iter().map(|one| visible(one, 200)).collect();
             let text = format!("{} runs on `{name}`, and may run only once", list.join(", "));
             let help = format!(
@@ -108,7 +108,7 @@ fn obstacle(name: &str, answer: &Answer, off: bool) -> Option<Diagnostic> {
             let help = format!("nothing is recorded of `{name}`; if it was never built, nothing is wrong");
             Some(Diagnostic::warning(codes::INSTANCE_NOT_ASKED, text).with_help(help))
         }
-        Answer::NotBuilt | Answer::Said { .. } | Answer::Silent { .. } | Answer::CannotAsk { .. } => None,
+        Answer::NotBuilt | Answer::Reported { .. } | Answer::Silent { .. } | Answer::CannotAsk { .. } => None,
     }
 }
 
@@ -124,7 +124,7 @@ mod tests {
 
     fn answered(record: Option<(&str, u64)>, running: &[&str]) -> Answer {
         let record = record.map(|(active, epoch)| EpochRecord { active: active.to_owned(), epoch });
-        Answer::Said { record, running: running.iter().map(|one| (*one).to_owned()).collect() }
+        Answer::Reported { record, running: running.iter().map(|one| (*one).to_owned()).collect() }
     }
 
     fn codes(active: &Active, answers: &[(&str, Answer)], off: &[&str]) -> Vec<String> {

@@ -114,7 +114,7 @@ async fn not_gone(
         return None;
     }
     match ask_these(session, state, BTreeSet::from([instance.to_owned()])).await.remove(instance)? {
-        Answer::Said { .. } => Some(judge::not_gone(instance)),
+        Answer::Reported { .. } => Some(judge::not_gone(instance)),
         Answer::Silent { why } if !session.off().iter().any(|off| off == instance) => {
             let leads = state.active.may_run_singletons(instance);
             let mut machines = operations.iter().filter(|one| one.kind == MACHINE);
@@ -139,7 +139,7 @@ pub(crate) async fn outdated(session: &Session, state: &State, instance: &str) -
     let mut answers = ask_these(session, state, BTreeSet::from([instance.to_owned()])).await;
     // An active instance that was destroyed took its epoch with it.
     answers.retain(|_, answer| match answer {
-        Answer::Said { record: Some(record), .. } => record.epoch > state.ended_epoch,
+        Answer::Reported { record: Some(record), .. } => record.epoch > state.ended_epoch,
         _ => false,
     });
     newer(&state.active, &answers)

@@ -149,8 +149,8 @@ mod tests {
         let found = findings(&state, TAG, "b", false).await;
         let [one] = &found[..] else { panic!("{found:?}") };
         assert_eq!((one.code.as_str(), one.severity), ("HNY0660", Severity::Note));
-        for words in ["api@sha256:aaaaaaaaaaaa", "needed by `south`"] {
-            assert!(one.summary.contains(words), "{words}: {}", one.summary);
+        for expected in ["api@sha256:aaaaaaaaaaaa", "needed by `south`"] {
+            assert!(one.summary.contains(expected), "{expected}: {}", one.summary);
         }
         assert!(findings(&state, TAG, "a", false).await.is_empty(), "it has not moved");
         assert!(findings(&state, "registry.example/api:2", "b", false).await.is_empty(), "another tag");

@@ -42,8 +42,8 @@ impl Images {
     pub(crate) fn differing(&self, other: &Self) -> Vec<String> {
         let differs =
             |(object, images): &(&ObjectIdentity, &Vec<String>)| other.0.get(*object) != Some(*images);
-        let shown = |object: &ObjectIdentity| format!("{}/{}", object.kind, object.name);
-        self.0.iter().filter(differs).map(|(object, _)| shown(object)).collect()
+        let describe = |object: &ObjectIdentity| format!("{}/{}", object.kind, object.name);
+        self.0.iter().filter(differs).map(|(object, _)| describe(object)).collect()
     }
 }
 

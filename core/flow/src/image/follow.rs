@@ -94,12 +94,12 @@ pub(crate) fn report(
         return None;
     }
     let leader = leading.1;
-    let shown = |text: &str| visible(&short(text), 160);
+    let display = |text: &str| visible(&short(text), 160);
     let mut all: Vec<String> = different
         .iter()
         .take(MOST)
         .map(|one| {
-            let (configured, runs) = (shown(&one.configured), shown(&one.runs));
+            let (configured, runs) = (display(&one.configured), display(&one.runs));
             format!("{configured} (`{leader}` runs {runs})")
         })
         .collect();

@@ -95,12 +95,12 @@ pub(crate) async fn exact<'a>(
 /// HNY0685 where the text names no image, HNY0681 where no registry of the configuration has its host, HNY0682 where the
 /// registry has no such image; a fault of the registry.
 pub async fn pinned(session: &Session, text: &str) -> Result<String, FlowError> {
-    let shown = visible(text, 160);
+    let escaped = visible(text, 160);
     let refused = |code: Code, text: String, help: &str| {
         FlowError::refused(Diagnostic::error(code, text).with_help(help).at("stack.images"))
     };
     let reference = ImageReference::parse(text).map_err(|error| {
-        refused(codes::NOT_AN_IMAGE, format!("`{shown}` is not an image reference: {error}"), &error.help())
+        refused(codes::NOT_AN_IMAGE, format!("`{escaped}` is not an image reference: {error}"), &error.help())
     })?;
     match ask(session, &reference).await? {
         Resolved::Pinned { image, .. } => {
@@ -108,12 +108,12 @@ pub async fn pinned(session: &Session, text: &str) -> Result<String, FlowError> 
             Ok(format!("{text}@{digest}"))
         }
         Resolved::NoRegistry { host } => {
-            let text = format!("nobody can ask for the digest of `{shown}`");
+            let text = format!("nobody can ask for the digest of `{escaped}`");
             let help = format!("name a registry with the host `{host}` under [registries]");
             Err(refused(codes::IMAGE_NOT_PINNED, text, &help))
         }
         Resolved::Missing(fault) => {
-            let text = format!("`{shown}` does not exist: {}", fault.message);
+            let text = format!("`{escaped}` does not exist: {}", fault.message);
             let help = fault.help.as_deref().unwrap_or("push the image, or correct its name and tag");
             Err(refused(codes::IMAGE_NOT_FOUND, text, help))
         }

@@ -162,11 +162,11 @@ fn migrations(part: &Part, desired: &Desired, state: &State) -> Vec<Address> {
         let object = kube_object::object_in(&one.desired);
         object.is_some_and(|object| part.selection().selects(&one.address) || !places(object).is_empty())
     });
-    let mut seen: BTreeSet<&Address> = BTreeSet::new();
+    let mut visited: BTreeSet<&Address> = BTreeSet::new();
     let mut due = Vec::new();
     while let Some(resource) = waiting.pop() {
         for before in resource.after.iter().filter_map(|address| desired.resources.get(address)) {
-            if seen.insert(&before.address) {
+            if visited.insert(&before.address) {
                 waiting.push(before);
                 let (address, object) = (&before.address, kube_object::object_of(&before.desired));
                 if is_new_migration(state, address, object) || is_changed_migration(state, address, object) {
@@ -204,16 +204,17 @@ fn images_of(desired: &Desired, part: &Part) -> BTreeSet<String> {
 }
 
 fn of_another(name: &str, other: &str, instance: &str) -> Diagnostic {
-    let shown = honey_model::text::visible(name, 120);
-    let text = format!("`--only {shown}` names something of `{other}`, and this plan is for `{instance}`");
+    let display_name = honey_model::text::visible(name, 120);
+    let text =
+        format!("`--only {display_name}` names something of `{other}`, and this plan is for `{instance}`");
     Diagnostic::error(codes::UNKNOWN_ADDRESS, text).with_help(format!("add `--provider {other}`"))
 }
 
 fn unknown_name<'a>(name: &str, known: impl Iterator<Item = &'a Address>) -> Diagnostic {
-    let shown = honey_model::text::visible(name, 120);
+    let display_name = honey_model::text::visible(name, 120);
     let finding = Diagnostic::error(
         codes::UNKNOWN_ADDRESS,
-        format!("`--only {shown}` names nothing that is wanted or recorded"),
+        format!("`--only {display_name}` names nothing that is wanted or recorded"),
     );
     let all: BTreeSet<&str> = known.map(Address::as_str).collect();
     let ends = format!("/{name}");

@@ -122,8 +122,8 @@ fn brings(object: &Value, class: &ObjectName) -> bool {
 fn is_started_for(object: &Value, class: &str) -> bool {
     let mut containers = pod_of(object).into_iter().flat_map(|pod| items(&pod["containers"]));
     containers.any(|container| {
-        let words = items(&container["command"]).chain(items(&container["args"])).filter_map(Value::as_str);
-        let line = words.collect::<Vec<_>>().join(" ");
+        let args = items(&container["command"]).chain(items(&container["args"])).filter_map(Value::as_str);
+        let line = args.collect::<Vec<_>>().join(" ");
         line.to_lowercase().contains("class") && has_word(&line, class)
     })
 }
@@ -188,7 +188,7 @@ mod tests {
     fn a_class_that_the_stack_may_bring_is_not_said() {
         let ingress = object("networking.k8s.io/v1", "Ingress", &json!({ "ingressClassName": "nginx" }));
         let claim = object("v1", "PersistentVolumeClaim", &json!({ "storageClassName": "nginx" }));
-        let program = |words: Value| pods(&json!({ "containers": [{ "args": words }] }));
+        let program = |args: Value| pods(&json!({ "containers": [{ "args": args }] }));
         let mut class = object("networking.k8s.io/v1", "IngressClass", &json!({}));
         class["metadata"]["name"] = json!("nginx");
         for brings in [

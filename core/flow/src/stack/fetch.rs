@@ -135,14 +135,14 @@ fn accounts(session: &Session, source: &str, reference: &ImageReference) -> Resu
 }
 
 fn not_pinned(source: &str, remote: &Remote, found: &Digest) -> Diagnostic {
-    let shown = visible(source, 200);
+    let display_source = visible(source, 200);
     let (text, help) = match &remote.digest {
         Some(_) => (
-            format!("`{shown}` has another digest now: {found}"),
+            format!("`{display_source}` has another digest now: {found}"),
             "look at what has changed there, then write that one".to_owned(),
         ),
         None => (
-            format!("`{shown}` names no digest, so that it may be something else tomorrow"),
+            format!("`{display_source}` names no digest, so that it may be something else tomorrow"),
             format!("write what it is now: `{}`", visible(&remote.pinned(source, found), 300)),
         ),
     };

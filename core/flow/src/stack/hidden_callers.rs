@@ -29,5 +29,5 @@ pub(crate) fn check(config: &Config, instance: &str, desired: &Desired) -> Optio
         visible(&listed(&found, NAMED), 400)
     );
     let help = "add a HelmChartConfig for Traefik with `externalTrafficPolicy: Local`; `honey explain HNY0679` shows it";
-    Some(Diagnostic::warning(codes::CALLERS_NOT_SEEN, text).with_help(help).at("stack"))
+    Some(Diagnostic::warning(codes::CALLERS_HIDDEN, text).with_help(help).at("stack"))
 }

@@ -79,9 +79,9 @@ impl Settings {
         let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
         let Some(pod) = pod_of(object) else { return hosts };
         for container in ["initContainers", "containers"].iter().flat_map(|list| items(&pod[*list])) {
-            let words = [items(&container["command"]), items(&container["args"])].concat();
-            let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
-            hosts.read(&words.join(" "));
+            let args = [items(&container["command"]), items(&container["args"])].concat();
+            let args: Vec<&str> = args.iter().filter_map(Value::as_str).collect();
+            hosts.read(&args.join(" "));
             for variable in items(&container["env"]) {
                 if let (Some(name), Some(value)) = (variable["name"].as_str(), variable["value"].as_str()) {
                     hosts.read(&format!("{name} {value}"));

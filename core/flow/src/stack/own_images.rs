@@ -71,15 +71,15 @@ pub(super) fn put_images<'a>(
     let in_components = replace(components, images, is_meant, &mut known);
     let finding = |name: &String| {
         let at = format!("stack.images.{name}");
-        let shown = visible(name, 80);
+        let display_name = visible(name, 80);
         let mut found = [&in_own, &in_components].into_iter().filter_map(|all| all.get(name)).peekable();
         if found.peek().is_none() {
-            return Some(nothing(&format!("no container `{shown}`"), &known).at(at));
+            return Some(nothing(&format!("no container `{display_name}`"), &known).at(at));
         }
         let replaced: BTreeSet<&str> = found.flatten().map(String::as_str).collect();
         let first = replaced.first().filter(|_| replaced.len() > 1)?;
         let all: Vec<&str> = replaced.iter().copied().collect();
-        let text = format!("`{shown}` under [stack.images] fits different images: {}", all.join(", "));
+        let text = format!("`{display_name}` under [stack.images] fits different images: {}", all.join(", "));
         let help = format!("name each by the image that its manifest has, as in `\"{first}\" = \"…\"`");
         let finding = Diagnostic::error(codes::STACK_SETTING_DOES_NOT_FIT, visible(&text, 600));
         Some(finding.with_help(visible(&help, 400)).at(at))

@@ -112,11 +112,11 @@ pub(super) fn given<'a>(
                 continue;
             }
             let place = format!("`{}` of {}", visible(key, 100), visible(&source, 200));
-            let told = of_plugins(schemas, desired, &place, value);
-            if told.is_empty() {
+            let plugin_endpoints = of_plugins(schemas, desired, &place, value);
+            if plugin_endpoints.is_empty() {
                 others.push((place, value));
             }
-            endpoints.extend(told);
+            endpoints.extend(plugin_endpoints);
         }
     }
     Given { endpoints, others }

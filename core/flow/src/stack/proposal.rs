@@ -80,8 +80,8 @@ impl StackContext {
 /// # Errors
 /// HNY0630 to HNY0643, as a plan has them: what is no stack, cannot be read or rendered; HNY0630 for a stack with a
 /// `catalogue.toml`, which says these things itself.
-pub fn propose(source: &str, base: &Path, told: &StackContext) -> Result<Proposal, Vec<Diagnostic>> {
-    let (release, namespace) = (told.release.as_str(), told.namespace.as_str());
+pub fn propose(source: &str, base: &Path, context: &StackContext) -> Result<Proposal, Vec<Diagnostic>> {
+    let (release, namespace) = (context.release.as_str(), context.namespace.as_str());
     if !source.starts_with("builtin:") && !path_of(base, source).exists() {
         let text = format!("there is no `{source}`");
         return Err(vec![
@@ -95,10 +95,10 @@ pub fn propose(source: &str, base: &Path, told: &StackContext) -> Result<Proposa
         return Err(vec![Diagnostic::error(codes::CATALOGUE_UNREADABLE, text).with_help(help)]);
     }
     // As in a plan, something else stands where a parameter names a secret or an output.
-    let mut parameters = if catalogue.is_chart() { told.parameters.clone() } else { BTreeMap::new() };
+    let mut parameters = if catalogue.is_chart() { context.parameters.clone() } else { BTreeMap::new() };
     hide(&mut parameters);
     let render = |namespace: &str| {
-        of_cluster(catalogue.clone().released(release, namespace), &told.k3s)
+        of_cluster(catalogue.clone().released(release, namespace), &context.k3s)
             .for_inspection()
             .render(&parameters)
     };

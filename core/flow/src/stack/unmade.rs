@@ -80,14 +80,15 @@ fn origin<'a>(name: &ObjectName, desired: &'a Desired) -> &'a str {
 }
 
 fn finding(name: &ObjectName, users: &[String], desired: &Desired) -> Diagnostic {
-    let (shown, users) = (visible(&name.name, 120), listed(users, NAMED));
+    let (display_name, users) = (visible(&name.name, 120), listed(users, NAMED));
     let give =
         |place: &str| format!("give it {place}, or correct the name; where somebody makes it later, nothing");
     let (text, help) = match (name.kind.as_str(), &name.namespace) {
         (kind, Some(namespace)) => {
             let namespace = visible(namespace, 80);
-            let text =
-                format!("nobody makes {kind}/{shown} in the namespace `{namespace}`; needed by {users}");
+            let text = format!(
+                "nobody makes {kind}/{display_name} in the namespace `{namespace}`; needed by {users}"
+            );
             let place = match kind {
                 "Secret" => "under [stack.secrets] or in the manifests",
                 _ => "in the manifests",
@@ -96,13 +97,13 @@ fn finding(name: &ObjectName, users: &[String], desired: &Desired) -> Diagnostic
         }
         ("Namespace", None) => {
             let text = format!(
-                "nobody makes the namespace `{shown}`, and the cluster refuses what is for it: {users}"
+                "nobody makes the namespace `{display_name}`, and the cluster refuses what is for it: {users}"
             );
             (text, give("in the manifests (`kind: Namespace`)"))
         }
         (kind, None) => {
             let (effect, help) = elsewhere::effect(kind);
-            (format!("nobody makes {kind}/{shown}: {effect} {users}"), help.to_owned())
+            (format!("nobody makes {kind}/{display_name}: {effect} {users}"), help.to_owned())
         }
     };
     Diagnostic::warning(codes::NOBODY_MAKES_SOURCE, text).with_help(help).at(origin(name, desired))

@@ -255,11 +255,11 @@ async fn a_run_that_goes_on_starts_no_worker_that_runs_elsewhere_by_now() {
     let mut plan = stack.plan(&process(world, config)).await.unwrap().plan;
     plan.operations = vec![Operation::new(server.clone(), "k3s-server", "honey", Action::Update)];
     let stopped = json!({ "name": Shop::worker(), "replicas": 1, "epoch": 1 });
-    let away = json!({ "node": "node-1", "was_closed": false, "singletons": [stopped] });
+    let relocation = json!({ "node": "node-1", "was_closed": false, "singletons": [stopped] });
     let records = [
         json!({ "record": "begun", "format": 1, "digest": digest(&plan), "plan": plan }),
         json!({ "record": "intent", "address": server, "action": "update", "operation_id": "upgrade" }),
-        json!({ "record": "checkpoint", "address": server, "id": "192.0.2.11", "progress": { "away": away } }),
+        json!({ "record": "checkpoint", "address": server, "id": "192.0.2.11", "progress": { "away": relocation } }),
     ];
     world.store.create_journal("apply-000099-upgrade").await.unwrap().append(&records).await.unwrap();
     let north = stack.shop.cluster("north");

@@ -34,10 +34,11 @@ async fn planned_with(stack: &SecretStack, file: &str, text: &str) -> Planned {
 #[tokio::test(start_paused = true)]
 async fn an_allow_list_is_warned_of_until_traefik_sees_who_calls() {
     let stack = SecretStack::new(generated()).await;
-    let told = |planned: Planned| planned.plan.diagnostics.into_iter().find(|one| one.code == "HNY0679");
-    let warning = told(planned_with(&stack, "office.yaml", ALLOW_LIST).await).unwrap();
+    let warning_of =
+        |planned: Planned| planned.plan.diagnostics.into_iter().find(|one| one.code == "HNY0679");
+    let warning = warning_of(planned_with(&stack, "office.yaml", ALLOW_LIST).await).unwrap();
     assert!(warning.summary.ends_with("Middleware/office"), "{warning:?}");
-    assert!(told(planned_with(&stack, "traefik.yaml", SETTINGS).await).is_none());
+    assert!(warning_of(planned_with(&stack, "traefik.yaml", SETTINGS).await).is_none());
 }
 
 /// Two files of the stack that comes with honey, and the parameters that they read.

@@ -367,8 +367,8 @@ async fn who_stops_it_behind_the_point_of_no_return_reads_where_the_worker_stand
     shop.cluster("south").controllers_work(false);
     // Nothing runs anywhere then.
     let cancel = session.cancel.clone();
-    let opened = shop.world.script.before("cluster south", "merge-patch", "Deployment/worker");
-    opened.run(move || cancel.cancel());
+    let before_start = shop.world.script.before("cluster south", "merge-patch", "Deployment/worker");
+    before_start.run(move || cancel.cancel());
     let FlowError::Suspended(fault) = cutover::run(&session, &plan, "cutover-1").await.unwrap_err() else {
         panic!("it goes on later");
     };

@@ -53,15 +53,15 @@ async fn a_status_and_a_move_name_every_check_of_verify() {
     let shop = shop();
     let session = process(&shop.world, &shop.config);
     let verified = health(&session, "north").await.unwrap();
-    let seen = status(&session, |_| None, None).await.unwrap().checks;
+    let status_checks = status(&session, |_| None, None).await.unwrap().checks;
     let moved = ended(&shop, "north").await.unwrap();
     // These come of a plan, and there is none of this stack.
     let declared = ["policies", "accounts", "disruption budgets", "secrets"];
     for subject in verified.iter().map(|check| check.subject.as_str()).chain(declared) {
-        one(&seen, subject);
+        one(&status_checks, subject);
         one(&moved, subject);
     }
-    assert!(one(&seen, "standby south").text.contains("`honey verify --provider south`"));
+    assert!(one(&status_checks, "standby south").text.contains("`honey verify --provider south`"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -104,8 +104,9 @@ async fn a_policy_that_is_gone_is_an_alarm_and_fails_a_move() {
         "metadata": { "name": "deny", "namespace": "shop" } });
     record(&shop, "north", &policy);
     let is_alarm = async || {
-        let seen = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
-        seen.alarms
+        let observed = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
+        observed
+            .alarms
             .iter()
             .any(|alarm| matches!(alarm, Alarm::CheckFailed { check, .. } if check == "policies"))
     };
@@ -124,7 +125,7 @@ async fn an_ingress_or_a_service_that_is_gone_fails_verify_and_a_move_and_is_an_
         let object = json!({ "apiVersion": version, "kind": kind,
             "metadata": { "name": "admin", "namespace": "shop" } });
         record(&shop, "north", &object);
-        let seen = async || {
+        let observe = async || {
             let session = process(&shop.world, &shop.config);
             let verified = health(&session, "north").await.unwrap();
             let alarms = status(&session, |_| None, None).await.unwrap().alarms;
@@ -133,12 +134,12 @@ async fn an_ingress_or_a_service_that_is_gone_fails_verify_and_a_move_and_is_an_
                 .any(|alarm| matches!(alarm, Alarm::CheckFailed { check, .. } if check == ROUTES));
             (one(&verified, ROUTES).clone(), is_alarm)
         };
-        let (check, is_alarm) = seen().await;
+        let (check, is_alarm) = observe().await;
         assert!(check.is_finding() && is_alarm, "{check:?}");
         assert_eq!(check.text, format!("applied and gone: {kind}/admin"));
         assert_eq!(ended(&shop, "north").await.unwrap_err(), [ROUTES]);
         shop.cluster("north").put(&object);
-        let (check, is_alarm) = seen().await;
+        let (check, is_alarm) = observe().await;
         assert_eq!((check.outcome, is_alarm), (Outcome::Ok, false), "{check:?}");
     }
 }

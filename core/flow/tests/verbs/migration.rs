@@ -57,9 +57,9 @@ async fn no_migration_runs_through_what_its_databases_server_shows_to_be_a_poole
     )
     .unwrap();
     let codes = ["HNY0654", "HNY0833"];
-    let said = found(&stack, &codes).await;
-    assert!(said.len() == 1 && said[0].severity == Severity::Note, "nobody answers: {said:?}");
-    assert!(said[0].summary.starts_with("not checked whether Job/migrate"), "{said:?}");
+    let findings = found(&stack, &codes).await;
+    assert!(findings.len() == 1 && findings[0].severity == Severity::Note, "nobody answers: {findings:?}");
+    assert!(findings[0].summary.starts_with("not checked whether Job/migrate"), "{findings:?}");
 
     let serve = |body: &str| {
         let answer = HttpAnswer { body: body.to_owned(), ..HttpAnswer::default() };
@@ -68,8 +68,8 @@ async fn no_migration_runs_through_what_its_databases_server_shows_to_be_a_poole
     serve("");
     assert_eq!(found(&stack, &codes).await.len(), 0);
     serve("pooler");
-    let said = found(&stack, &codes).await;
-    assert!(said.len() == 1 && said[0].summary.contains("`URL` of Secret/database"), "{said:?}");
+    let findings = found(&stack, &codes).await;
+    assert!(findings.len() == 1 && findings[0].summary.contains("`URL` of Secret/database"), "{findings:?}");
     assert_eq!(code(stack.apply().await), "HNY0654");
     assert_eq!(stack.shop.cluster("north").object(&named("Job", "migrate")), None);
 

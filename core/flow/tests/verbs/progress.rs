@@ -11,11 +11,11 @@ use crate::{failover::source_is_cut_off, support::process};
 /// Runs a move. Gives back which of the steps with the names are shown as ended.
 async fn ended(shop: &Shop, plan: &CutoverPlan) -> Vec<HandoffStep> {
     let phases: Arc<Mutex<Vec<String>>> = Arc::default();
-    let seen = Arc::clone(&phases);
+    let recorded = Arc::clone(&phases);
     let mut session = process(&shop.world, &shop.config);
     session.progress = Progress::new(move |event| {
         if let Event::PhaseFinished { phase, .. } = event {
-            seen.lock().unwrap().push(phase);
+            recorded.lock().unwrap().push(phase);
         }
     });
     let outcome = Box::pin(cutover::run(&session, plan, &plan.run_name())).await.unwrap();

@@ -581,9 +581,9 @@ async fn a_standby_that_keeps_the_newer_image_runs_what_that_one_does() {
         let object = &mut state.resources.get_mut(&worker(instance)).unwrap().attributes["object"];
         object["metadata"]["annotations"]["honey.dev/start-fence"] = json!("true");
         object["spec"]["template"]["spec"]["containers"][0]["image"] = json!(image(digit));
-        let told = ImageCommand { entrypoint: vec![entrypoint.to_owned()], cmd: Vec::new() };
+        let image_command = ImageCommand { entrypoint: vec![entrypoint.to_owned()], cmd: Vec::new() };
         let name = format!("honey-start.{instance}.shop.shop.example");
-        start_fence::put(object, &name, |_| Ok(told.clone())).unwrap();
+        start_fence::put(object, &name, |_| Ok(image_command.clone())).unwrap();
     }
     shop.world.store.set_state(state);
     deployed_on(&shop, "south", "registry.example/shop:2").await;

@@ -41,13 +41,13 @@ async fn whoever_watches_asks_the_addresses_of_verify_every_half_a_minute() {
     let serve = |status| shop.world.probe.serve(PAGE, HttpAnswer { status, ..HttpAnswer::default() });
     let session = process(&shop.world, &shop.config);
     serve(200);
-    let mut seen = status(&session, |_| None, None).await.unwrap();
+    let mut observed = status(&session, |_| None, None).await.unwrap();
     serve(503);
     let mut failed = Vec::new();
     for _ in 0..3 {
         tokio::time::sleep(Duration::from_secs(11)).await;
-        seen = status(&session, |_| None, Some(&seen)).await.unwrap();
-        failed.push(seen.checks.iter().any(|check| check.subject == PAGE && check.text.contains("503")));
+        observed = status(&session, |_| None, Some(&observed)).await.unwrap();
+        failed.push(observed.checks.iter().any(|check| check.subject == PAGE && check.text.contains("503")));
     }
     assert_eq!(failed, [false, false, true]);
 }
@@ -57,9 +57,9 @@ async fn nobody_is_at_work_where_a_dead_process_left_its_lock() {
     let shop = Shop::new(1);
     let session = process(&shop.world, &shop.config);
     let at_work = async || {
-        let seen = status(&session, |_| None, None).await.unwrap();
+        let observed = status(&session, |_| None, None).await.unwrap();
         let checks = doctor(&session, &[], &Tokens::new()).await;
-        (seen.locked_by.is_some(), checks.iter().any(|check| check.text.contains("is at work")))
+        (observed.locked_by.is_some(), checks.iter().any(|check| check.text.contains("is at work")))
     };
     let lock = session.ports.store.lock("apply").await.unwrap();
     assert_eq!(at_work().await, (true, true));
@@ -94,8 +94,8 @@ async fn a_name_that_production_does_not_serve_is_an_alarm() {
     (shop.config.verify.edge, shop.config.verify.outside) = (false, false);
     serve_name(&shop, "north", &json!([]));
     let failed = async || {
-        let seen = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
-        let checks = seen.alarms.into_iter().filter_map(|alarm| match alarm {
+        let observed = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
+        let checks = observed.alarms.into_iter().filter_map(|alarm| match alarm {
             Alarm::CheckFailed { check, .. } => Some(check),
             _ => None,
         });
@@ -113,8 +113,8 @@ async fn an_alias_in_the_place_of_a_name_is_an_alarm_and_the_name_is_not_gone() 
     let shop = Shop::new(1);
     shop.names.set_record("www.shop.example", "A", &[]);
     shop.names.set_record("www.shop.example", "CNAME", &["status.example.net"]);
-    let seen = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
-    let names = seen.alarms.into_iter().filter_map(|alarm| match alarm {
+    let observed = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
+    let names = observed.alarms.into_iter().filter_map(|alarm| match alarm {
         Alarm::NameElsewhere { record_type, values, .. } => Some((record_type, values)),
         Alarm::NameGone { record_type, .. } => Some((record_type, Vec::new())),
         _ => None,
@@ -127,8 +127,8 @@ async fn an_https_record_with_addresses_of_another_host_is_an_alarm() {
     let shop = Shop::new(1);
     let elsewhere = async |value: &str| {
         shop.names.set_record("www.shop.example", "HTTPS", &[value]);
-        let seen = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
-        let found = seen.alarms.into_iter().find_map(|alarm| match alarm {
+        let observed = status(&process(&shop.world, &shop.config), |_| None, None).await.unwrap();
+        let found = observed.alarms.into_iter().find_map(|alarm| match alarm {
             Alarm::NameElsewhere { record_type, values, .. } => Some((record_type, values)),
             _ => None,
         });

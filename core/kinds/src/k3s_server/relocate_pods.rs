@@ -30,7 +30,8 @@ const LIMIT: Duration = Duration::from_mins(10);
 pub(super) struct Relocation {
     node: String,
     /// It took no new pods before either.
-    was_closed: bool,
+    #[serde(rename = "was_closed")]
+    was_cordoned: bool,
     /// Singletons that are stopped here, and not started elsewhere yet.
     singletons: Vec<Frozen>,
 }
@@ -79,7 +80,7 @@ impl Relocation {
 /// The node that an operation has cordoned for as long as it lasts, by the notes that it left. None where it took no pods before.
 pub fn cordoned_meanwhile(checkpoint: &Value) -> Option<String> {
     let relocation = Relocation::earlier(Some(checkpoint))?;
-    (!relocation.was_closed).then_some(relocation.node)
+    (!relocation.was_cordoned).then_some(relocation.node)
 }
 
 /// Whether an operation has stopped singletons that it is still to start again, by the notes that it left.
@@ -128,8 +129,8 @@ pub(super) async fn relocate(
     let mut relocation = match earlier {
         Some(earlier) => earlier,
         None => {
-            let was_closed = own["spec"]["unschedulable"] == true;
-            let relocation = Relocation { node: node.to_owned(), was_closed, singletons: Vec::new() };
+            let was_cordoned = own["spec"]["unschedulable"] == true;
+            let relocation = Relocation { node: node.to_owned(), was_cordoned, singletons: Vec::new() };
             relocation.save(context, id).await?;
             relocation
         }
@@ -176,7 +177,7 @@ pub(super) async fn restore(
     id: &str,
     mut relocation: Relocation,
 ) -> Result<(), Fault> {
-    if !relocation.was_closed {
+    if !relocation.was_cordoned {
         api.cluster.cordon(api.context, &relocation.node, false).await?;
     }
     relocation.start_singletons(connections, api, id).await

@@ -291,7 +291,7 @@ fn unit_settings(unit: &str) -> Settings {
 
 fn compare(there: &Settings, wanted: &Settings) -> Vec<Difference> {
     let names: BTreeSet<&String> = there.keys().chain(wanted.keys()).collect();
-    let shown = |settings: &Settings, name: &String| {
+    let display = |settings: &Settings, name: &String| {
         if SECRET.contains(&name.as_str()) {
             return settings.get(name).map_or_else(String::new, |_| "(hidden)".to_owned());
         }
@@ -303,8 +303,8 @@ fn compare(there: &Settings, wanted: &Settings) -> Vec<Difference> {
     different
         .map(|name| Difference {
             setting: honey_model::text::visible(name, 80),
-            there: shown(there, name),
-            wanted: shown(wanted, name),
+            there: display(there, name),
+            wanted: display(wanted, name),
         })
         .collect()
 }
@@ -433,14 +433,14 @@ mod tests {
         (facts.k3s.running, facts.k3s.ready) = (true, true);
         world.hosts.add("192.0.2.1", facts);
         let connections = Connections::new(&world.ports());
-        let seen = inspect(&connections, &context(), &wanted(false)).await.unwrap();
+        let inspected = inspect(&connections, &context(), &wanted(false)).await.unwrap();
         let differs = |setting: &str, there: &str, wanted: &str| {
             let is_it =
                 |one: &Difference| one.setting == setting && one.there == there && one.wanted == wanted;
-            seen.differences.iter().any(is_it)
+            inspected.differences.iter().any(is_it)
         };
-        assert!(differs("version", "v1.33.4+k3s1", "v1.34.6+k3s1"), "{:?}", seen.differences);
-        assert!(differs("datastore", "SQLite", "etcd"), "{:?}", seen.differences);
+        assert!(differs("version", "v1.33.4+k3s1", "v1.34.6+k3s1"), "{:?}", inspected.differences);
+        assert!(differs("datastore", "SQLite", "etcd"), "{:?}", inspected.differences);
         assert_eq!(
             holds_data(&connections, &wanted(false)).await,
             Some(true),

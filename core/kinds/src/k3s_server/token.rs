@@ -156,17 +156,17 @@ pub(super) fn without_tokens(mut fault: Fault) -> Fault {
 
 /// `K10<digest>::server:<password>`, also inside other words.
 fn masked(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
+    let mut output = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(start) = rest.find("K10") {
         let end = rest[start..].find(|c: char| c.is_whitespace() || "\"'`,;)".contains(c));
         let token = &rest[start..end.map_or(rest.len(), |end| start + end)];
-        shown.push_str(&rest[..start]);
-        shown.push_str(if token.len() > 20 { "****" } else { token });
+        output.push_str(&rest[..start]);
+        output.push_str(if token.len() > 20 { "****" } else { token });
         rest = &rest[start + token.len()..];
     }
-    shown.push_str(rest);
-    shown
+    output.push_str(rest);
+    output
 }
 
 #[cfg(test)]

@@ -41,9 +41,9 @@ pub(crate) fn applied_ownership(action: ApplyAction, before: Option<&Value>) -> 
 
 /// Puts keyed digests in the place of a Secret's values that are not the wanted ones: what somebody
 /// else wrote into a cluster has no place in a plan or a journal.
-pub(super) fn digest_values(seen: &mut Value, wanted: &Value, key: &Secret) {
+pub(super) fn digest_values(observed: &mut Value, wanted: &Value, key: &Secret) {
     for field in ["data", "stringData"] {
-        for (name, value) in seen[field].as_object_mut().into_iter().flatten() {
+        for (name, value) in observed[field].as_object_mut().into_iter().flatten() {
             if wanted[field].get(name) != Some(&*value) {
                 *value = Value::String(Secret::new(value.to_string()).fingerprint(key));
             }
@@ -156,12 +156,15 @@ mod tests {
     #[test]
     fn a_value_that_somebody_else_wrote_is_a_digest_in_a_plan() {
         let wanted = json!({"data": {"same": "c2FtZQ=="}});
-        let mut seen =
+        let mut observed =
             json!({"data": {"same": "c2FtZQ==", "other": "Y2FuYXJ5"}, "stringData": {"x": "canary"}});
-        digest_values(&mut seen, &wanted, &Secret::new("key"));
-        assert_eq!(seen["data"]["same"], "c2FtZQ==");
-        assert!(seen["data"]["other"].as_str().unwrap().starts_with("hmac:"), "{seen}");
-        assert!(!seen.to_string().contains("canary") && !seen.to_string().contains("Y2FuYXJ5"), "{seen}");
+        digest_values(&mut observed, &wanted, &Secret::new("key"));
+        assert_eq!(observed["data"]["same"], "c2FtZQ==");
+        assert!(observed["data"]["other"].as_str().unwrap().starts_with("hmac:"), "{observed}");
+        assert!(
+            !observed.to_string().contains("canary") && !observed.to_string().contains("Y2FuYXJ5"),
+            "{observed}"
+        );
     }
 
     #[test]

@@ -75,19 +75,19 @@ fn view_fields(
     left: &Value,
     owned: &[&Value],
 ) -> Map<String, Value> {
-    let mut seen = Map::new();
+    let mut fields = Map::new();
     for (name, there) in live {
         let owned = below(owned, |step| step.strip_prefix("f:") == Some(name.as_str()));
         let left = left.get(name);
-        let shown = match wanted.get(name) {
+        let field_view = match wanted.get(name) {
             Some(inner) => Some(view(inner, there, left.unwrap_or(&Value::Null), &owned)),
             None => lost(there, left, &owned),
         };
-        if let Some(shown) = shown {
-            seen.insert(name.clone(), shown);
+        if let Some(field_view) = field_view {
+            fields.insert(name.clone(), field_view);
         }
     }
-    seen
+    fields
 }
 
 /// What an apply takes from a part of which the wanted object does not speak. Other managers' fields are left out. So is what the
@@ -124,10 +124,10 @@ fn view_items(
         let there = items.iter().filter(|item| find(live, item).is_some());
         there.filter_map(|item| find(wanted, item)).collect()
     };
-    let mut shown = order(live);
-    if shown == order(left) {
+    let mut indices = order(live);
+    if indices == order(left) {
         // An apply moves none of them, whatever others have in between.
-        shown.sort_unstable();
+        indices.sort_unstable();
     }
     let view_of = |index: usize| {
         let item = &wanted[index];
@@ -135,10 +135,10 @@ fn view_items(
         let left = find(left, item).map_or(&Value::Null, |index| &left[index]);
         Some(view(item, there, left, &below(owned, |step| is_item(there, step))))
     };
-    let mut seen: Vec<Value> = shown.into_iter().filter_map(view_of).collect();
+    let mut item_views: Vec<Value> = indices.into_iter().filter_map(view_of).collect();
     let goes = |item: &&Value| find(wanted, item).is_none() && find(left, item).is_none();
-    seen.extend(live.iter().filter(goes).cloned());
-    seen
+    item_views.extend(live.iter().filter(goes).cloned());
+    item_views
 }
 
 /// The key by which the items of all these lists are told apart.
@@ -250,9 +250,9 @@ mod tests {
             "f:suspend": {}, "f:metrics": {}, "f:containers": {"k:{\"name\":\"a\"}": container},
         }});
         live["metadata"] = json!({"managedFields": [{"manager": "honey", "fieldsV1": fields}]});
-        let seen = view(&wanted, &live, &left, &owned(&live));
+        let observed = view(&wanted, &live, &left, &owned(&live));
         assert_eq!(
-            seen["spec"],
+            observed["spec"],
             json!({
                 "suspend": true, "metrics": [{"type": "Resource", "resource": "memory"}],
                 "containers": [{"name": "a", "imagePullPolicy": "Never"}],
@@ -276,11 +276,11 @@ mod tests {
         };
         let wanted = env(&["HOST", "URL"], "web:2");
         let moved = env(&["THEIRS", "HOST", "URL"], "web:2");
-        let seen = |live: &[&str], left: &Value| view(&wanted, &env(live, "web:1"), left, &[]);
-        assert_eq!(seen(&["URL", "THEIRS", "HOST"], &moved), env(&["URL", "HOST"], "web:1"));
-        assert_eq!(seen(&["HOST", "THEIRS", "URL"], &moved), env(&["HOST", "URL"], "web:1"));
+        let view_of = |live: &[&str], left: &Value| view(&wanted, &env(live, "web:1"), left, &[]);
+        assert_eq!(view_of(&["URL", "THEIRS", "HOST"], &moved), env(&["URL", "HOST"], "web:1"));
+        assert_eq!(view_of(&["HOST", "THEIRS", "URL"], &moved), env(&["HOST", "URL"], "web:1"));
         // A list whose order the server keeps is no difference for ever.
         let kept = env(&["URL", "HOST", "NEW"], "web:2");
-        assert_eq!(seen(&["URL", "HOST"], &kept), env(&["HOST", "URL"], "web:1"));
+        assert_eq!(view_of(&["URL", "HOST"], &kept), env(&["HOST", "URL"], "web:1"));
     }
 }

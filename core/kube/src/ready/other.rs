@@ -13,9 +13,10 @@ pub(super) fn rule(object: &Value) -> Readiness {
             Readiness::Ready
         };
     }
-    let seen = object.pointer("/status/observedGeneration").and_then(Value::as_u64);
-    if let (Some(seen), Some(newest)) = (seen, object.pointer("/metadata/generation").and_then(Value::as_u64))
-        && seen < newest
+    let observed_generation = object.pointer("/status/observedGeneration").and_then(Value::as_u64);
+    if let (Some(observed_generation), Some(newest)) =
+        (observed_generation, object.pointer("/metadata/generation").and_then(Value::as_u64))
+        && observed_generation < newest
     {
         return progressing("its controller has not seen the newest specification");
     }

@@ -75,8 +75,10 @@ impl World {
     pub(crate) fn observe(&self, desired: &Desired, state: &State) -> Observed {
         let mut observed = Observed::default();
         for address in desired.resources.keys().chain(state.resources.keys()) {
-            let seen = self.objects.get(address).cloned().map(Box::new);
-            observed.resources.insert(address.clone(), seen.map_or(Observation::Absent, Observation::Found));
+            let object = self.objects.get(address).cloned().map(Box::new);
+            observed
+                .resources
+                .insert(address.clone(), object.map_or(Observation::Absent, Observation::Found));
         }
         observed
     }

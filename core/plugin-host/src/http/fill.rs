@@ -75,8 +75,8 @@ impl Filler<'_> {
         let handle = self.core.secret(name).map_err(|why| Error::Denied(why.to_string()))?;
         let host = self.url.host_str().unwrap_or_default();
         if !self.core.may_send(&handle, host, self.origin) {
-            let shown = honey_model::text::visible(name, 80);
-            return Err(Error::Denied(format!("the secret `{shown}` may not be sent to {host}")));
+            let escaped = honey_model::text::visible(name, 80);
+            return Err(Error::Denied(format!("the secret `{escaped}` may not be sent to {host}")));
         }
         let secret = self
             .core

@@ -49,7 +49,7 @@ impl Host for CallState {
 
     async fn set(&mut self, key: String, value: Vec<u8>) -> wasmtime::Result<()> {
         let mut cache = self.plugin.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.seen.remove(&key);
+        cache.observed.remove(&key);
         cache.keep(&key, value);
         cache.arrived(&key);
         self.expected.keys.retain(|expected| *expected != key);
@@ -60,7 +60,7 @@ impl Host for CallState {
         let mut cache = self.plugin.cache.lock().unwrap_or_else(PoisonError::into_inner);
         if cache.age == self.expected.age {
             cache.keep(&key, value);
-            cache.seen.insert(key.clone());
+            cache.observed.insert(key.clone());
         }
         cache.arrived(&key);
         self.expected.keys.retain(|expected| *expected != key);

@@ -19,8 +19,10 @@ impl CallState {
     async fn signing_secret(&mut self, name: &str) -> Result<Secret, Error> {
         let handle = self.plugin.secret(name).map_err(|why| Error::NotGranted(why.to_string()))?;
         if !handle.sign {
-            let shown = honey_model::text::visible(name, 80);
-            return Err(Error::NotGranted(format!("the manifest does not say `sign = true` for `{shown}`")));
+            let escaped = honey_model::text::visible(name, 80);
+            return Err(Error::NotGranted(format!(
+                "the manifest does not say `sign = true` for `{escaped}`"
+            )));
         }
         self.plugin.services.secrets.get(&handle.name).await.map_err(|fault| {
             let text = honey_model::text::visible(&fault.to_string(), 300);

@@ -148,10 +148,10 @@ fn what_kubectl_would_not_keep_is_refused_with_its_place_and_no_word_of_it() {
         ("clusters: [{name: honeydue-backup}, {name: honeydue-backup}]\n", "two of `clusters`"),
     ] {
         let fault = merge(text, &Secret::new(ACCESS)).unwrap_err();
-        let shown = format!("{fault:?}");
+        let rendered = format!("{fault:?}");
         assert!(
-            fault.code == codes::NOT_A_KUBECONFIG && shown.contains(why) && !shown.contains("canary"),
-            "{text}: {shown}"
+            fault.code == codes::NOT_A_KUBECONFIG && rendered.contains(why) && !rendered.contains("canary"),
+            "{text}: {rendered}"
         );
     }
 }

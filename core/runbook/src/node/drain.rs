@@ -178,7 +178,7 @@ impl<'a> NodeRun<'a> {
     }
 
     pub(super) async fn drain(&mut self, options: Options) -> Result<Drained, Fault> {
-        self.close().await?;
+        self.cordon().await?;
         self.stop_singletons().await?;
         let mut late = Vec::new();
         if self.node.ready() {
@@ -209,15 +209,15 @@ impl<'a> NodeRun<'a> {
         })
     }
 
-    pub(super) async fn close(&mut self) -> Result<(), Fault> {
+    pub(super) async fn cordon(&mut self) -> Result<(), Fault> {
         let Self { nodes, node, procedure, .. } = self;
         let work = async {
-            let was_closed = node.is_cordoned();
+            let was_cordoned = node.is_cordoned();
             if let Some(name) = &node.kubernetes {
                 nodes.cluster.cordon(&nodes.context, name, true).await?;
                 nodes.again().await?;
             }
-            Ok(json!({ "was_closed": was_closed }))
+            Ok(json!({ "was_closed": was_cordoned }))
         };
         procedure.step(NodeStep::Cordon, work).await.map(|_| ())
     }

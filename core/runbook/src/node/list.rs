@@ -64,17 +64,20 @@ pub async fn list(session: &Session, instance: &str) -> Result<Listed, FlowError
     let context = session.reading(&Address::of(&[instance, "node", "all"]));
     let pods = nodes.cluster.list(&context, "v1", "Pod", None, "").await?;
     let mut lines: Vec<Line> = Vec::new();
-    let mut seen = Vec::new();
+    let mut listed_names = Vec::new();
     for server in &nodes.servers {
         let node = nodes.of(server);
-        seen.extend(node.kubernetes.clone());
+        listed_names.extend(node.kubernetes.clone());
         let mut line = line(&node.object, &pods);
         line.name.clone_from(&server.name);
         line.address = server.machine.ipv4.clone().unwrap_or_else(|| server.target.address.clone());
         lines.push(line);
     }
     for object in &nodes.all {
-        if object["metadata"]["name"].as_str().is_some_and(|name| !seen.iter().any(|known| known == name)) {
+        if object["metadata"]["name"]
+            .as_str()
+            .is_some_and(|name| !listed_names.iter().any(|known| known == name))
+        {
             lines.push(line(object, &pods));
         }
     }

@@ -126,7 +126,7 @@ async fn perform(work: &mut NodeRun<'_>, options: Options) -> Result<RestartedBy
     if drains && work.procedure.note(&NodeStep::Restart).is_none() {
         work.drain(options.drain).await?;
     } else {
-        work.close().await?;
+        work.cordon().await?;
         work.stop_singletons().await?;
     }
     let server = work.node.server.clone();

@@ -236,7 +236,7 @@ async fn perform(
     options: Options,
     is_another_named: bool,
 ) -> Result<(String, bool), Fault> {
-    work.close().await?;
+    work.cordon().await?;
     work.stop_singletons().await?;
     let NodeRun { session, nodes, node, about, procedure, .. } = work;
     let server = node.server.clone();

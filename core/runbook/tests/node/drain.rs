@@ -5,7 +5,7 @@ use honey_ports::store::StateStore as _;
 use honey_runbook::node::drain::drain;
 use serde_json::json;
 
-use crate::support::{code, is_closed, node_of, plain, process};
+use crate::support::{code, is_cordoned, node_of, plain, process};
 
 #[tokio::test(start_paused = true)]
 async fn a_drained_node_gives_its_worker_up_before_another_one_starts() {
@@ -15,7 +15,7 @@ async fn a_drained_node_gives_its_worker_up_before_another_one_starts() {
     let node = node_of(&north, "worker");
     let drained = drain(&process(&shop), "north", &node, plain()).await.unwrap();
     assert_eq!(drained.singletons, ["Deployment/worker"]);
-    assert!(is_closed(&north, &node) && node_of(&north, "worker") != node);
+    assert!(is_cordoned(&north, &node) && node_of(&north, "worker") != node);
     assert_eq!(north.pods(&Shop::worker()), 1);
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
 }
@@ -65,7 +65,7 @@ async fn a_budget_that_allows_no_eviction_ends_a_drain_and_the_same_command_goes
     north.put(&budget(2));
     let node = node_of(&north, "api");
     assert_eq!(code(drain(&process(&shop), "north", &node, plain()).await), "HNY0844");
-    assert!(is_closed(&north, &node) && node_of(&north, "api") == node);
+    assert!(is_cordoned(&north, &node) && node_of(&north, "api") == node);
     assert_eq!(north.pods(&Shop::api()), 2);
 
     north.put(&budget(1));

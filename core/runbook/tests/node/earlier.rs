@@ -5,7 +5,7 @@ use honey_ports::store::StateStore as _;
 use honey_runbook::node::{drain::drain, uncordon::uncordon};
 use serde_json::{Value, json};
 
-use crate::support::{is_closed, node_of, plain, process};
+use crate::support::{is_cordoned, node_of, plain, process};
 
 /// A drain whose process ended after it had stopped the worker, in the records of 0.1.0 of December 2026.
 async fn interrupted(shop: &Shop, node: &str) {
@@ -40,7 +40,7 @@ async fn a_drain_starts_the_worker_that_it_had_stopped() {
     let drained = drain(&process(&shop), "north", &node, plain()).await.unwrap();
     assert_eq!(drained.singletons, ["Deployment/worker"]);
     assert_eq!(north.pods(&Shop::worker()), 1);
-    assert!(!is_closed(&north, &node), "what is recorded as done is not done again");
+    assert!(!is_cordoned(&north, &node), "what is recorded as done is not done again");
     assert_eq!(shop.world.store.unsealed().await.unwrap(), None);
 }
 
@@ -50,8 +50,8 @@ async fn an_uncordon_ends_it_too() {
     let north = shop.cluster("north");
     let node = node_of(&north, "worker");
     interrupted(&shop, &node).await;
-    let opened = uncordon(&process(&shop), "north", &node).await.unwrap();
-    assert_eq!(opened.singletons, ["Deployment/worker"]);
+    let uncordoned = uncordon(&process(&shop), "north", &node).await.unwrap();
+    assert_eq!(uncordoned.singletons, ["Deployment/worker"]);
     assert_eq!(north.pods(&Shop::worker()), 1);
     assert_eq!(shop.world.store.unsealed().await.unwrap(), None);
 }

@@ -11,7 +11,7 @@ use honey_runbook::node::{
 };
 use serde_json::json;
 
-use crate::support::{code, is_closed, node_of, plain, process};
+use crate::support::{code, is_cordoned, node_of, plain, process};
 
 fn options() -> Options {
     Options { drain: plain(), back_within: Duration::from_mins(5), hard: false }
@@ -23,7 +23,7 @@ async fn a_server_is_not_restarted_when_etcd_would_lose_its_majority() {
     shop.server_dies("north", 3);
     let session = process(&shop);
     assert_eq!(code(reboot(&session, "north", "node-1", options()).await), "HNY0843");
-    assert!(!is_closed(&shop.cluster("north"), "node-1"));
+    assert!(!is_cordoned(&shop.cluster("north"), "node-1"));
     assert!(shop.host("north", 1).steps().is_empty());
     assert!(shop.world.store.records().is_empty(), "nothing was begun");
 }
@@ -36,7 +36,7 @@ async fn a_restarted_server_is_drained_first_and_opened_again() {
     let node = node_of(&north, "worker");
     let done = reboot(&process(&shop), "north", &node, options()).await.unwrap();
     assert_eq!((done.by, done.singletons.len()), (RestartedBy::Ssh, 1));
-    assert!(!is_closed(&north, &node));
+    assert!(!is_cordoned(&north, &node));
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
 }
 
@@ -54,7 +54,7 @@ async fn pods_of_the_only_node_start_again_with_it_whatever_a_budget_says() {
     let options = Options { drain, ..options() };
     let done = reboot(&process(&shop), "north", "node-1", options).await.unwrap();
     assert_eq!((done.by, done.singletons.len()), (RestartedBy::Ssh, 1));
-    assert!(!is_closed(&north, "node-1"));
+    assert!(!is_cordoned(&north, "node-1"));
     assert_eq!((north.pods(&Shop::api()), north.pods(&Shop::worker())), (2, 1));
     assert_eq!(shop.world.clusters.overlaps(), [""; 0]);
 }

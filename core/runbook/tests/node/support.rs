@@ -26,7 +26,7 @@ pub(crate) fn node_of(cluster: &FakeCluster, workload: &str) -> String {
 }
 
 /// Whether a node takes no new pods.
-pub(crate) fn is_closed(cluster: &FakeCluster, node: &str) -> bool {
+pub(crate) fn is_cordoned(cluster: &FakeCluster, node: &str) -> bool {
     cluster.object(&named("Node", node)).expect("the node is there")["spec"]["unschedulable"] == true
 }
 

@@ -81,7 +81,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
         let tuples = text.lines().filter_map(|line| line.strip_prefix("### tuple ### allow "));
         tuples.map(str::to_owned).collect::<Vec<_>>()
     };
-    let seen = || {
+    let firewall_state = || {
         let (answer, noise) = run(&with_tools(&script::facts(&[]).finish(), tools), &[]);
         let facts: Facts =
             serde_json::from_str(answer.result("facts").unwrap_or_else(|| panic!("{noise}"))).unwrap();
@@ -91,7 +91,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
             rules.collect::<std::collections::BTreeSet<_>>().into_iter().collect::<Vec<_>>(),
         )
     };
-    assert_eq!(seen(), (false, Vec::new()));
+    assert_eq!(firewall_state(), (false, Vec::new()));
 
     let (answer, noise) = apply(vec![rule("443", "tcp", "any"), rule("2379:2380", "tcp", "192.0.2.7/32")]);
     assert_eq!(answer.done, [(0, true)], "{answer:?}\n{noise}");
@@ -122,7 +122,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
         apply(vec![rule("2379-2380", "tcp", "192.0.2.7"), rule("443", "tcp", "any")]).0.done,
         [(0, false)]
     );
-    let (active, rules) = seen();
+    let (active, rules) = firewall_state();
     assert!(active && rules.len() == 3, "{rules:?}");
 
     // A filtering firewall never stops, its rules change in one piece.
@@ -135,24 +135,24 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
     // Neither the kernel nor the files are believed alone.
     let kernel = std::fs::read_to_string(tools.join("kernel")).unwrap();
     std::fs::write(tools.join("kernel"), kernel.clone() + "-A ufw-user-input -j ACCEPT\n").unwrap();
-    assert!(seen().1.iter().any(|rule| rule.contains("not-written:")), "{:?}", seen());
+    assert!(firewall_state().1.iter().any(|rule| rule.contains("not-written:")), "{:?}", firewall_state());
     std::fs::write(
         tools.join("kernel"),
         kernel.replace("-A ufw-user-input -p tcp -m tcp --dport 80 -j ACCEPT\n", ""),
     )
     .unwrap();
-    assert!(seen().1.contains(&"80/tcp/not-loaded:any".to_owned()), "{:?}", seen());
+    assert!(firewall_state().1.contains(&"80/tcp/not-loaded:any".to_owned()), "{:?}", firewall_state());
     std::fs::write(tools.join("kernel"), kernel.replace("-A INPUT -j ufw-before-input\n", "")).unwrap();
-    assert_eq!(seen(), (false, Vec::new()), "a chain that no packet passes");
+    assert_eq!(firewall_state(), (false, Vec::new()), "a chain that no packet passes");
     let refusing = "-A INPUT -j REJECT --reject-with icmp-host-prohibited\n-A INPUT -j ufw-before-input\n";
     std::fs::write(tools.join("kernel"), kernel.replace("-A INPUT -j ufw-before-input\n", refusing)).unwrap();
-    assert_eq!(seen(), (false, Vec::new()), "a rule of the image comes first");
+    assert_eq!(firewall_state(), (false, Vec::new()), "a rule of the image comes first");
     let refused = apply(vec![rule("80", "tcp", "any")]).0.failed.unwrap();
     assert!(refused.1 == "firewall" && refused.2.contains("iptables -D INPUT -j REJECT"), "{refused:?}");
     let accepting = format!("-A INPUT -p tcp -m state --state NEW -m tcp --dport 2222 -j ACCEPT\n{refusing}");
     std::fs::write(tools.join("kernel"), kernel.replace("-A INPUT -j ufw-before-input\n", &accepting))
         .unwrap();
-    assert_eq!(seen(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
+    assert_eq!(firewall_state(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
     let (answer, noise) = run(&with_tools(&script::facts(&[]).finish(), tools), &[]);
     assert!(answer.result("facts").unwrap().contains("\"behind\":true"), "{noise}");
     assert_eq!(
@@ -165,10 +165,10 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
     std::fs::write(tools.join("kernel"), &kernel).unwrap();
     let before = std::fs::read_to_string(tools.join("etc-ufw/user6.rules")).unwrap();
     std::fs::write(tools.join("etc-ufw/user6.rules"), before.replace("allow tcp 80", "deny tcp 80")).unwrap();
-    assert!(seen().1.iter().any(|rule| rule.contains("other:deny")), "{:?}", seen());
+    assert!(firewall_state().1.iter().any(|rule| rule.contains("other:deny")), "{:?}", firewall_state());
     assert_eq!(apply(vec![rule("80", "tcp", "any")]).0.done, [(0, true)]);
     assert_eq!(confirm().as_deref(), Some("yes"));
-    assert_eq!(seen(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
+    assert_eq!(firewall_state(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
 
     // Pods answer on 80: for some only, it is closed before packets are sent on to them.
     let some = || vec![rule("80", "tcp", "192.0.2.7"), rule("80", "tcp", "2001:db8::/32")];
@@ -180,7 +180,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
     assert_eq!(confirm().as_deref(), Some("yes"));
     assert_eq!(apply(some()).0.done, [(0, false)]);
     let wanted = ["2222/tcp/any", "80/tcp/192.0.2.7", "80/tcp/2001:db8::/32"].map(str::to_owned).to_vec();
-    assert_eq!(seen(), (true, wanted.clone()));
+    assert_eq!(firewall_state(), (true, wanted.clone()));
     for (name, source) in [("mangle", "192.0.2.7/32"), ("mangle6", "2001:db8::/32")] {
         let chain = text(name);
         let lines: Vec<&str> = chain.lines().filter(|line| line.contains("--dport")).collect();
@@ -196,7 +196,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
             let lines = whole.lines().filter(|line| !line.replace("-m tcp ", "").contains(less));
             std::fs::write(tools.join(name), lines.flat_map(|line| [line, "\n"]).collect::<String>())
                 .unwrap();
-            let found = seen().1;
+            let found = firewall_state().1;
             assert!(
                 found.iter().any(|rule| rule.contains("not-forwarded:")),
                 "{name} without {less}: {found:?}"
@@ -204,7 +204,7 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
             assert_eq!(apply(some()).0.done, [(0, true)]);
             let sorted =
                 |text: &str| text.lines().map(str::to_owned).collect::<std::collections::BTreeSet<_>>();
-            assert_eq!((sorted(&text(name)), seen().1), (sorted(&whole), wanted.clone()));
+            assert_eq!((sorted(&text(name)), firewall_state().1), (sorted(&whole), wanted.clone()));
         }
     }
     // The tool reads the file at each start, and so adds a way into the chain.
@@ -213,14 +213,14 @@ fn firewall_rules_are_armed_confirmed_and_idempotent() {
     assert_eq!((text("mangle"), text("mangle6")), (String::new(), String::new()));
     assert_eq!(text("etc-ufw/after.rules"), after);
     assert_eq!(confirm().as_deref(), Some("yes"));
-    assert_eq!(seen(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
+    assert_eq!(firewall_state(), (true, vec!["2222/tcp/any".to_owned(), "80/tcp/any".to_owned()]));
 
     // All of one family is not everyone.
     let families = || vec![rule("6443", "tcp", "0.0.0.0/0"), rule("7000", "tcp", "::/0")];
     assert_eq!(apply(families()).0.done, [(0, true)]);
     assert_eq!(confirm().as_deref(), Some("yes"));
     let wanted = ["2222/tcp/any", "6443/tcp/0.0.0.0/0", "7000/tcp/::/0"].map(str::to_owned).to_vec();
-    assert_eq!(seen(), (true, wanted));
+    assert_eq!(firewall_state(), (true, wanted));
     // Where the kernel has no IPv6, the files tell.
     let step = Step::Firewall { rules: families(), ssh_port: 2222, confirm_within_seconds: 600 };
     let script = with_tools(&script::steps(&[step], None).unwrap(), tools);

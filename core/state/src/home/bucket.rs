@@ -50,9 +50,9 @@ pub(super) fn open(bucket: &Bucket) -> Result<(Arc<dyn ObjectStore>, String), Fa
         builder = builder.with_endpoint(endpoint);
     }
     let store = builder.build().map_err(|error| invalid(&error.to_string()))?;
-    let shown = format!("s3://{}", [bucket.name.as_str(), bucket.prefix.as_str()].join("/"));
+    let location = format!("s3://{}", [bucket.name.as_str(), bucket.prefix.as_str()].join("/"));
     let prefix = Path::parse(&bucket.prefix).map_err(|error| invalid(&error.to_string()))?;
-    Ok((Arc::new(PrefixStore::new(store, prefix)), shown.trim_end_matches('/').to_owned()))
+    Ok((Arc::new(PrefixStore::new(store, prefix)), location.trim_end_matches('/').to_owned()))
 }
 
 /// Both halves of the access key, without the line end that was pasted with them. The first one goes into a header:

@@ -96,10 +96,10 @@ pub(super) fn open(database: &Database) -> std::result::Result<(Arc<dyn ObjectSt
     if !is_private(&config) {
         return Err(invalid("a password would travel in clear: add `sslmode=require` to its address"));
     }
-    let shown =
+    let location =
         format!("postgres://{host}/{} ({})", config.get_dbname().unwrap_or_default(), database.project);
     let rows = Rows { config, project: database.project.clone(), client: Arc::default() };
-    Ok((Arc::new(rows), shown))
+    Ok((Arc::new(rows), location))
 }
 
 /// An address as it is pasted: with a line end behind it, and with the names that libpq has for what is always done here,
@@ -288,7 +288,7 @@ impl ObjectStore for Rows {
             vec![(&path, Type::TEXT), (&next, Type::TEXT), (&content, Type::BYTEA)];
         let insert = "INSERT INTO honey_state (project, path, version, content) VALUES ($1, $2, $3, $4) \
                       ON CONFLICT (project, path)";
-        let seen;
+        let expected_version;
         let (statement, refused) = match opts.mode {
             PutMode::Create => {
                 let exists =
@@ -300,8 +300,8 @@ impl ObjectStore for Rows {
                 (format!("{insert} DO UPDATE {set} RETURNING version"), generic("nothing was written"))
             }
             PutMode::Update(update) => {
-                seen = update.e_tag.ok_or_else(|| generic("no version to write over"))?;
-                parameters.push((&seen, Type::TEXT));
+                expected_version = update.e_tag.ok_or_else(|| generic("no version to write over"))?;
+                parameters.push((&expected_version, Type::TEXT));
                 let statement = "UPDATE honey_state SET version = $3, content = $4, modified = now() \
                                  WHERE project = $1 AND path = $2 AND version = $5 RETURNING version";
                 let other =
@@ -402,13 +402,13 @@ mod tests {
 
     fn at(url: &str) -> Result<String, String> {
         let database = Database { url: Secret::new(url), project: "shop".to_owned() };
-        open(&database).map(|(_, shown)| shown).map_err(|fault| format!("{fault} {fault:?}"))
+        open(&database).map(|(_, location)| location).map_err(|fault| format!("{fault} {fault:?}"))
     }
 
     #[test]
     fn a_password_is_neither_shown_nor_sent_in_clear() {
-        let shown = at("postgres://ann:canary@db.example/honey?sslmode=require").unwrap();
-        assert_eq!(shown, "postgres://db.example/honey (shop)");
+        let location = at("postgres://ann:canary@db.example/honey?sslmode=require").unwrap();
+        assert_eq!(location, "postgres://db.example/honey (shop)");
         assert!(at("postgres://ann@localhost/honey").is_ok());
         assert!(at("postgres://ann:canary@db.example/honey?sslmode=verify-full\n").is_ok());
         for refused in [

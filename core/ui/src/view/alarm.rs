@@ -102,7 +102,7 @@ fn sentence(alarm: &Alarm, remedy: Remedy) -> String {
             "{} is the active instance, and this state has nothing of it; `honey apply` finds what exists and records it",
             name(instance)
         ),
-        Alarm::HalfBuilt { instance, machines } => format!(
+        Alarm::Incomplete { instance, machines } => format!(
             "{0} is half-built: {machines} machines and no cluster; `honey apply --provider {0}` goes on",
             name(instance)
         ),

@@ -98,9 +98,12 @@ mod tests {
             "✗ metal          secret `token` is missing",
             "                 → set TOKEN",
         ];
-        let shown = page.human(&Theme::plain());
-        assert!(shown.starts_with(&lines.join("\n")) && shown.ends_with("1 failed, 1 warning"), "{shown}");
-        assert!(!shown.contains('\u{1b}') && shown.contains("– names"), "{shown}");
+        let rendered = page.human(&Theme::plain());
+        assert!(
+            rendered.starts_with(&lines.join("\n")) && rendered.ends_with("1 failed, 1 warning"),
+            "{rendered}"
+        );
+        assert!(!rendered.contains('\u{1b}') && rendered.contains("– names"), "{rendered}");
         assert_eq!(Page::new(Vec::new()).human(&Theme::plain()), "everything is there");
     }
 

@@ -73,14 +73,14 @@ mod tests {
 
     #[test]
     fn times_read_well() {
-        let shown = [0, 850, 12_340, 247_000].map(|ms| super::took(Duration::from_millis(ms)));
-        assert_eq!(shown, ["0 ms", "850 ms", "12.3 s", "4 min 07 s"]);
+        let formatted = [0, 850, 12_340, 247_000].map(|ms| super::took(Duration::from_millis(ms)));
+        assert_eq!(formatted, ["0 ms", "850 ms", "12.3 s", "4 min 07 s"]);
     }
 
     #[test]
     fn counts_read_well() {
-        let shown = ["thing", "NetworkPolicy", "Ingress", "key"].map(|word| super::counted(2, word));
-        assert_eq!(shown, ["2 things", "2 NetworkPolicies", "2 Ingresses", "2 keys"]);
+        let formatted = ["thing", "NetworkPolicy", "Ingress", "key"].map(|word| super::counted(2, word));
+        assert_eq!(formatted, ["2 things", "2 NetworkPolicies", "2 Ingresses", "2 keys"]);
         assert_eq!(super::counted(1, "policy"), "1 policy");
     }
 

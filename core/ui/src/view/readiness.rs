@@ -90,8 +90,8 @@ mod tests {
             "standby south: ready to take over (1 of 1 checks hold)",
             "standby west: not ready (1 of 2 checks hold); these do not: target has room",
         ];
-        let shown = readiness.human(&Theme::plain());
-        assert!(shown.ends_with(&lines.join("\n")), "{shown}");
+        let rendered = readiness.human(&Theme::plain());
+        assert!(rendered.ends_with(&lines.join("\n")), "{rendered}");
         let document = serde_json::to_value(&readiness).unwrap();
         assert_eq!(document["outcome"], "failed");
         let west = json!({ "standby": "west", "ready": false, "holds": 1, "checks": 2,

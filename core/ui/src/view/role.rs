@@ -100,20 +100,20 @@ mod tests {
     fn every_role_has_its_words() {
         let active = |name: &str| Active::Instance { name: name.to_owned(), epoch: 1 };
         let moving = Active::Moving { from: "a".into(), to: "b".into(), epoch: 2, back: false };
-        let shown = |instance: &str, recorded: &Active, effective: &Active| {
+        let render = |instance: &str, recorded: &Active, effective: &Active| {
             let role = InstanceRole::of(instance, recorded, effective);
             format!("{} | {}", role.beside(instance), role.word())
         };
         let nobody = Active::Nobody;
-        assert_eq!(shown("a", &active("a"), &active("a")), "a (active) | active");
-        assert_eq!(shown("b", &active("a"), &active("a")), "b (standby; a is active) | standby");
-        assert_eq!(shown("a", &nobody, &active("a")), "a (becomes the active instance) | becomes-active");
-        assert_eq!(shown("b", &nobody, &nobody), "b (no instance is active yet) | nobody-active");
-        assert_eq!(shown("a", &moving, &moving), "a (a cutover from a to b is under way) | moving");
+        assert_eq!(render("a", &active("a"), &active("a")), "a (active) | active");
+        assert_eq!(render("b", &active("a"), &active("a")), "b (standby; a is active) | standby");
+        assert_eq!(render("a", &nobody, &active("a")), "a (becomes the active instance) | becomes-active");
+        assert_eq!(render("b", &nobody, &nobody), "b (no instance is active yet) | nobody-active");
+        assert_eq!(render("a", &moving, &moving), "a (a cutover from a to b is under way) | moving");
         let elsewhere = Active::Elsewhere;
         let outside = "a (standby; production runs outside of honey) | standby";
-        assert_eq!(shown("a", &nobody, &elsewhere), outside);
-        assert_eq!(shown("a", &elsewhere, &elsewhere), outside);
-        assert_eq!(shown("", &nobody, &nobody), "shared resources and values | none");
+        assert_eq!(render("a", &nobody, &elsewhere), outside);
+        assert_eq!(render("a", &elsewhere, &elsewhere), outside);
+        assert_eq!(render("", &nobody, &nobody), "shared resources and values | none");
     }
 }

@@ -66,8 +66,8 @@ mod tests {
         };
         let json = serde_json::to_value(&secret).unwrap();
         assert_eq!((&json["from"], &json["variable"]), (&"environment".into(), &"KEY".into()));
-        let shown = Secrets { secrets: vec![secret] }.human(&Theme::plain());
+        let rendered = Secrets { secrets: vec![secret] }.human(&Theme::plain());
         let line = "key     variable KEY  yes    north, south (another value)  stack.secrets.app.data.KEY";
-        assert!(shown.ends_with(line), "{shown}");
+        assert!(rendered.ends_with(line), "{rendered}");
     }
 }

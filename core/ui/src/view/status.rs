@@ -119,10 +119,10 @@ impl Status {
                 "standby" => Role::Change,
                 _ => Role::Dim,
             };
-            let shown = theme.paint(role, &instance.role);
+            let painted = theme.paint(role, &instance.role);
             let _ = writeln!(
                 text,
-                "\n{} ({}): {shown}",
+                "\n{} ({}): {painted}",
                 visible(&instance.name, 60),
                 visible(&instance.plugin, 60)
             );

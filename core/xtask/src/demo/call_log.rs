@@ -94,10 +94,10 @@ impl CallLog {
     /// Reads from call number `from` on that were made more than once. Asked
     /// after a plan, which changes nothing: every second one is without need.
     pub(crate) fn repeated_reads(&self, from: usize) -> usize {
-        let mut seen: BTreeMap<(&str, &str, &str), usize> = BTreeMap::new();
+        let mut counts: BTreeMap<(&str, &str, &str), usize> = BTreeMap::new();
         let reads = self.calls[from.min(self.calls.len())..].iter().filter(|call| call.method != "POST");
-        reads.for_each(|call| *seen.entry((&call.vendor, &call.method, &call.path)).or_default() += 1);
-        seen.values().map(|count| count - 1).sum()
+        reads.for_each(|call| *counts.entry((&call.vendor, &call.method, &call.path)).or_default() += 1);
+        counts.values().map(|count| count - 1).sum()
     }
 
     /// Objects that were made while another one of their vendor, kind and name was there.

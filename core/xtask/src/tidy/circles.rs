@@ -55,12 +55,12 @@ pub(super) fn check(folders: &[PathBuf], problems: &mut Vec<String>) -> Result<(
 }
 
 fn describe(circle: &BTreeSet<&Path>, arrows: &Arrows<'_>) -> String {
-    let shown = |file: &Path| file.strip_prefix(root()).unwrap_or(file).display().to_string();
+    let display_path = |file: &Path| file.strip_prefix(root()).unwrap_or(file).display().to_string();
     let mut text = "files that need each other in a circle:".to_owned();
     for file in circle {
         for (other, names) in arrows[file].iter().filter(|(other, _)| circle.contains(*other)) {
             let names = names.iter().copied().collect::<Vec<_>>().join(", ");
-            text.push_str(&format!("\n  {} takes {names} from {}", shown(file), shown(other)));
+            text.push_str(&format!("\n  {} takes {names} from {}", display_path(file), display_path(other)));
         }
     }
     text
@@ -275,19 +275,19 @@ fn circles<'a>(arrows: &Arrows<'a>) -> Vec<BTreeSet<&'a Path>> {
     let reached: BTreeMap<&Path, BTreeSet<&Path>> = arrows
         .keys()
         .map(|start| {
-            let mut seen = BTreeSet::new();
+            let mut visited = BTreeSet::new();
             let mut next: Vec<&Path> = arrows[start].keys().copied().collect();
             while let Some(file) = next.pop() {
-                if seen.insert(file) {
+                if visited.insert(file) {
                     next.extend(arrows.get(file).into_iter().flat_map(BTreeMap::keys));
                 }
             }
-            (*start, seen)
+            (*start, visited)
         })
         .collect();
     let is_round = |a: &Path, b: &Path| {
-        reached.get(a).is_some_and(|seen| seen.contains(b))
-            && reached.get(b).is_some_and(|seen| seen.contains(a))
+        reached.get(a).is_some_and(|visited| visited.contains(b))
+            && reached.get(b).is_some_and(|visited| visited.contains(a))
     };
     let mut circles = BTreeSet::new();
     for file in reached.keys() {

@@ -20,13 +20,13 @@ pub(super) fn upward(krate: &Path, arrows: &BTreeMap<&Path, BTreeMap<&Path, BTre
     let mut problems = Vec::new();
     for (file, needs) in arrows {
         for (other, names) in needs.iter().filter(|(other, _)| floor(other) > floor(file)) {
-            let shown = |file: &Path| file.strip_prefix(&source).unwrap_or(file).display().to_string();
+            let display_path = |file: &Path| file.strip_prefix(&source).unwrap_or(file).display().to_string();
             let names = names.iter().copied().collect::<Vec<_>>().join(", ");
             problems.push(format!(
                 "{}: {} must not take {names} from {}, which stands above it (core/xtask/src/tidy/floors.rs)",
                 krate.file_name().unwrap_or_default().display(),
-                shown(file),
-                shown(other)
+                display_path(file),
+                display_path(other)
             ));
         }
     }

@@ -51,19 +51,20 @@ const OTHER_TEXT: &[&str] = &[
     "core/flow/src/image/same.rs",
 ];
 
-/// Adds the places of a file that decide by a finding's text. `shown` is its path from the root.
-pub(super) fn check(shown: &str, text: &str, problems: &mut Vec<String>) {
-    if is_product(shown) && !ALLOWED.contains(&shown) {
+/// Adds the places of a file that decide by a finding's text. `relative_path` is its path from the root.
+pub(super) fn check(relative_path: &str, text: &str, problems: &mut Vec<String>) {
+    if is_product(relative_path) && !ALLOWED.contains(&relative_path) {
         let mut fields = FIELDS.to_vec();
-        fields.retain(|field| *field != ".text" || !OTHER_TEXT.contains(&shown));
+        fields.retain(|field| *field != ".text" || !OTHER_TEXT.contains(&relative_path));
         problems.extend(deciding(text, &fields).into_iter().map(|line| {
-            format!("{shown}:{line}: compares or searches the text of a finding; decide by a code, a class or another type (core/xtask/src/tidy/prose.rs)")
+            format!("{relative_path}:{line}: compares or searches the text of a finding; decide by a code, a class or another type (core/xtask/src/tidy/prose.rs)")
         }));
     }
 }
 
-fn is_product(shown: &str) -> bool {
-    let Some((krate, rest)) = shown.strip_prefix("core/").and_then(|rest| rest.split_once("/src/")) else {
+fn is_product(relative_path: &str) -> bool {
+    let Some((krate, rest)) = relative_path.strip_prefix("core/").and_then(|rest| rest.split_once("/src/"))
+    else {
         return false;
     };
     let is_test = rest.ends_with("tests.rs") || rest.contains("tests/");
@@ -140,15 +141,17 @@ mod tests {
 
     #[test]
     fn only_the_product_is_checked() {
-        let is_refused = |shown: &str| {
+        let is_refused = |relative_path: &str| {
             let mut problems = Vec::new();
-            check(shown, "fault.message.contains(BUSY)", &mut problems);
+            check(relative_path, "fault.message.contains(BUSY)", &mut problems);
             !problems.is_empty()
         };
         assert!(is_refused("core/flow/src/error.rs"));
         assert!(is_refused("core/flow/src/image/same.rs"), "only its `text` is another");
-        for shown in ["core/kube/src/fault.rs", "core/flow/tests/verbs/stack.rs", "core/lab/src/world.rs"] {
-            assert!(!is_refused(shown), "{shown}");
+        for relative_path in
+            ["core/kube/src/fault.rs", "core/flow/tests/verbs/stack.rs", "core/lab/src/world.rs"]
+        {
+            assert!(!is_refused(relative_path), "{relative_path}");
         }
     }
 }

@@ -21,11 +21,11 @@ pub(super) fn check(problems: &mut Vec<String>) -> Result<(), Failure> {
     for path in paths {
         let whole =
             std::fs::read_to_string(&path).map_err(|error| Failure::File { path: path.clone(), error })?;
-        let shown = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned();
+        let relative_path = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned();
         for (number, line) in prose(kind(&path), &whole) {
             text.push_str(&line);
             text.push('\n');
-            places.push(format!("{shown}:{number}"));
+            places.push(format!("{relative_path}:{number}"));
         }
     }
     let mut command = Command::new(PROGRAM);

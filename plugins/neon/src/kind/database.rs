@@ -187,13 +187,13 @@ impl Kind for Database {
             (None, None) => return Ok(None),
         };
         let Some(project) = project else { return Ok(None) };
-        let seen = observe(plugin, project, desired)?;
+        let observed = observe(plugin, project, desired)?;
         // One that was adopted has no marks: Neon takes them at the making only.
-        let ownership = match api::ownership(ctx, &seen.branch) {
+        let ownership = match api::ownership(ctx, &observed.branch) {
             Ownership::Unmarked if id.is_some() => Ownership::Ours,
             ownership => ownership,
         };
-        Ok(Some(state(seen, desired, ownership)))
+        Ok(Some(state(observed, desired, ownership)))
     }
 
     fn create(
@@ -244,17 +244,17 @@ impl Kind for Database {
         let id = made.project.id.clone();
         ctx.checkpoint(&id, &Progress { project_id: Some(id.clone()), password: true });
         plugin.api.settle(ctx, &id, &made.operations)?;
-        let seen = DatabaseParts {
+        let observed = DatabaseParts {
             endpoint: made.endpoints.into_iter().find(wire::Endpoint::writes),
             branch: made.branch,
             project: made.project,
             role: desired.role.clone(),
             database: desired.database.clone(),
         };
-        if seen.endpoint.is_none() {
-            return ensure(plugin, ctx, seen.project, desired, Stored::Right);
+        if observed.endpoint.is_none() {
+            return ensure(plugin, ctx, observed.project, desired, Stored::Right);
         }
-        Ok(state(seen, Some(desired), Ownership::Ours).into())
+        Ok(state(observed, Some(desired), Ownership::Ours).into())
     }
 
     fn update(
@@ -279,9 +279,9 @@ impl Kind for Database {
 
     fn delete(plugin: &Neon, ctx: Context, id: &str, _resume: Option<Value>) -> Result<Outcome<()>, Fault> {
         let Some(project) = plugin.api.project(id)? else { return Ok(Outcome::Done(())) };
-        let seen = observe(plugin, project, None)?;
+        let observed = observe(plugin, project, None)?;
         plugin.api.delete_project(ctx, id)?;
-        let secret = secret_of(&seen.project.name, &seen.role);
+        let secret = secret_of(&observed.project.name, &observed.role);
         if secrets::exists(&secret) {
             secrets::forget(&secret)?;
         }
@@ -321,39 +321,39 @@ fn ensure(
         }
         api.settle(ctx, &id, &made.operations)?;
     }
-    let mut seen = observe(plugin, project, Some(desired))?;
-    if seen.endpoint.is_none() {
-        api.make_endpoint(ctx, &id, &seen.branch.id)?;
-        seen.endpoint = api.endpoint(&id, &seen.branch.id)?;
+    let mut observed = observe(plugin, project, Some(desired))?;
+    if observed.endpoint.is_none() {
+        api.make_endpoint(ctx, &id, &observed.branch.id)?;
+        observed.endpoint = api.endpoint(&id, &observed.branch.id)?;
     }
     if !secrets::exists(&secret) {
         stored = Stored::Wrong;
     }
-    if seen.role != desired.role || seen.database != desired.database {
-        if !api.has_role(&id, &seen.branch.id, &desired.role)? {
-            api.make_role(ctx, &id, &seen.branch.id, &desired.role, &secret)?;
+    if observed.role != desired.role || observed.database != desired.database {
+        if !api.has_role(&id, &observed.branch.id, &desired.role)? {
+            api.make_role(ctx, &id, &observed.branch.id, &desired.role, &secret)?;
             stored = Stored::Right;
         }
-        let exists = seen.database == desired.database;
-        api.put_database(ctx, &id, &seen.branch.id, &desired.database, &desired.role, exists)?;
-        seen.role.clone_from(&desired.role);
-        seen.database.clone_from(&desired.database);
+        let exists = observed.database == desired.database;
+        api.put_database(ctx, &id, &observed.branch.id, &desired.database, &desired.role, exists)?;
+        observed.role.clone_from(&desired.role);
+        observed.database.clone_from(&desired.database);
     }
     match stored {
         Stored::Right => {}
         // As long as Neon does not say another one, it goes on being used.
         Stored::Unsure => {
-            api.reveal_password(&id, &seen.branch.id, &desired.role, &secret)?;
+            api.reveal_password(&id, &observed.branch.id, &desired.role, &secret)?;
         }
-        Stored::Wrong => api.fetch_password(ctx, &id, &seen.branch.id, &desired.role, &secret)?,
+        Stored::Wrong => api.fetch_password(ctx, &id, &observed.branch.id, &desired.role, &secret)?,
     }
-    match &seen.endpoint {
+    match &observed.endpoint {
         Some(endpoint) if desired.wake && endpoint.current_state == "idle" => {
             api.start_endpoint(ctx, &id, &endpoint.id)?;
         }
         _ => {}
     }
-    Ok(state(seen, Some(desired), Ownership::Ours).into())
+    Ok(state(observed, Some(desired), Ownership::Ours).into())
 }
 
 /// The wanted branch and database of a project; where there is no such branch,
@@ -379,29 +379,29 @@ fn observe(plugin: &Neon, project: Project, desired: Option<&Desired>) -> Result
     Ok(DatabaseParts { project, branch, endpoint, role, database })
 }
 
-fn state(seen: DatabaseParts, desired: Option<&Desired>, ownership: Ownership) -> State<Database> {
-    let project = desired.map_or(&seen.project.name, |desired| &desired.project);
-    let role = desired.map_or(&seen.role, |desired| &desired.role);
+fn state(observed: DatabaseParts, desired: Option<&Desired>, ownership: Ownership) -> State<Database> {
+    let project = desired.map_or(&observed.project.name, |desired| &desired.project);
+    let role = desired.map_or(&observed.role, |desired| &desired.role);
     let secret = secret_of(project, role);
     let outputs = Outputs {
-        project_id: seen.project.id.clone(),
-        branch_id: seen.branch.id,
-        pooled_host: seen.endpoint.as_ref().and_then(wire::Endpoint::pooled_host),
-        host: seen.endpoint.as_ref().map(|endpoint| endpoint.host.clone()),
-        endpoint_id: seen.endpoint.map(|endpoint| endpoint.id),
+        project_id: observed.project.id.clone(),
+        branch_id: observed.branch.id,
+        pooled_host: observed.endpoint.as_ref().and_then(wire::Endpoint::pooled_host),
+        host: observed.endpoint.as_ref().map(|endpoint| endpoint.host.clone()),
+        endpoint_id: observed.endpoint.map(|endpoint| endpoint.id),
         role: role.clone(),
-        database: seen.database.clone(),
+        database: observed.database.clone(),
         password_secret: format!("neon.{secret}"),
     };
     State {
-        id: seen.project.id,
+        id: observed.project.id,
         attributes: Desired {
-            project: seen.project.name,
-            region: seen.project.region_id,
-            pg_version: seen.project.pg_version.or_else(|| desired?.pg_version),
-            branch: Some(seen.branch.name),
-            role: seen.role,
-            database: seen.database,
+            project: observed.project.name,
+            region: observed.project.region_id,
+            pg_version: observed.project.pg_version.or_else(|| desired?.pg_version),
+            branch: Some(observed.branch.name),
+            role: observed.role,
+            database: observed.database,
             credential: secrets::credential(&secret),
             wake: desired.is_some_and(|desired| desired.wake),
         },

@@ -52,7 +52,7 @@ pub(crate) fn secret_exists(name: &str) -> bool {
 
 pub(crate) fn cache_share(key: &str, value: &[u8]) {
     cache_set(key, value);
-    with(|world| world.seen.push(key.to_owned()));
+    with(|world| world.observed.push(key.to_owned()));
 }
 
 fn value(name: &str) -> Result<String, SecretError> {

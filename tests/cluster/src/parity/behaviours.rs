@@ -38,6 +38,7 @@ pub async fn observe(api: &Api) -> Value {
         ("nodes", Box::pin(lists::nodes(api))),
         ("the guard of singletons", Box::pin(guard::singletons(api))),
     ];
-    let observed = behaviours.into_iter().map(|(name, seen)| async move { (name.to_owned(), seen.await) });
+    let observed =
+        behaviours.into_iter().map(|(name, observation)| async move { (name.to_owned(), observation.await) });
     Value::Object(join_all(observed).await.into_iter().collect())
 }

@@ -24,9 +24,9 @@ pub(super) async fn singletons(api: &Api) -> Value {
     })
     .await;
 
-    let mut seen = Map::new();
+    let mut results = Map::new();
     let mut note = |what: &str, outcome: Value| {
-        seen.insert(what.to_owned(), outcome);
+        results.insert(what.to_owned(), outcome);
     };
     note("a worker at rest", api.apply(&worker(0)).await["fault"].clone());
     note("a worker", api.apply(&worker(1)).await);
@@ -73,7 +73,7 @@ pub(super) async fn singletons(api: &Api) -> Value {
     for object in [policy, binding] {
         api.cluster.delete(&context(), &name_of(&object)).await.expect("no guard");
     }
-    seen.into()
+    results.into()
 }
 
 async fn set_of_worker(api: &Api, space: &str) -> Option<String> {

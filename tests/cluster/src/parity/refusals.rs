@@ -19,7 +19,7 @@ pub(super) async fn immutable(api: &Api) -> Value {
         let all = objects::one_of_each(&space);
         all.into_iter().find(|object| object["kind"] == kind).expect("one of each")
     };
-    let mut seen = Map::new();
+    let mut results = Map::new();
     for (object, pointer, value) in [
         (fixed, "/data/a", json!("2")),
         (secret, "/type", json!("example.org/other")),
@@ -44,9 +44,9 @@ pub(super) async fn immutable(api: &Api) -> Value {
                 parent.expect("its parent")[field] = value;
             }
         }
-        seen.insert(format!("{} {pointer}", name_of(&object).kind), api.apply(&changed).await);
+        results.insert(format!("{} {pointer}", name_of(&object).kind), api.apply(&changed).await);
     }
-    seen.into()
+    results.into()
 }
 
 /// Objects that cannot be.
@@ -65,7 +65,7 @@ pub(super) async fn invalid(api: &Api) -> Value {
     let mut set = objects::stateful(&space, "set", 0);
     set["spec"]["template"]["spec"]["containers"][0] =
         json!({"name": "a", "volumeMounts": [{"name": "x", "mountPath": "/x"}]});
-    let mut seen = Map::new();
+    let mut results = Map::new();
     for (what, object) in [
         ("a set whose pods cannot be", set),
         ("an unknown field", with("/spec/replica", json!(1))),
@@ -84,9 +84,9 @@ pub(super) async fn invalid(api: &Api) -> Value {
         ("a policy that is none", with(&format!("{container}/imagePullPolicy"), json!("Sometimes"))),
         ("a budget of two minds", both),
     ] {
-        seen.insert(what.to_owned(), api.apply(&object).await);
+        results.insert(what.to_owned(), api.apply(&object).await);
     }
-    seen.into()
+    results.into()
 }
 
 /// What is missing, and what is there already.

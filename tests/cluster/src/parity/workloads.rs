@@ -19,7 +19,7 @@ pub(super) async fn ready(api: &Api) -> Value {
     let spec = set["spec"].as_object_mut().expect("a map");
     spec.remove("volumeClaimTemplates");
     spec["template"]["spec"]["containers"][0]["volumeMounts"] = json!([]);
-    let mut seen = Map::new();
+    let mut results = Map::new();
     for object in [objects::deployment(&space, "web", 2), daemon, set, objects::job(&space, "job")] {
         let name = name_of(&object);
         api.must(&object).await;
@@ -27,9 +27,9 @@ pub(super) async fn ready(api: &Api) -> Value {
         let status = api.get(&name).await.map(|live| status(&live["status"]));
         let pods = api.cluster.pods_of(&context(), &name).await.expect("pods").len();
         let observed = json!({"ready": outcome(ready.map(|()| Value::Null)), "status": status, "pods": pods});
-        seen.insert(name.kind.clone(), observed);
+        results.insert(name.kind.clone(), observed);
     }
-    seen.into()
+    results.into()
 }
 
 /// A status without what names a revision; its conditions by type.
@@ -80,12 +80,12 @@ pub(super) async fn scale(api: &Api) -> Value {
         (api.send("GET", &path, None).await.1["status"]["replicas"] == 1).then_some(())
     })
     .await;
-    let shown = plain(&api.send("GET", &path, None).await.1);
+    let scale_object = plain(&api.send("GET", &path, None).await.1);
     let map = objects::map(&space, "map");
     api.must(&map).await;
     let wrong = json!({"spec": {"replicas": "one"}});
     json!({
-        "shown": shown,
+        "shown": scale_object,
         "less than nothing": api.answer("PATCH", &path, Some(&json!({"spec": {"replicas": -1}}))).await,
         "a text": api.answer("PATCH", &path, Some(&wrong)).await["status"],
         "a kind without": outcome(api.cluster.scale(&context(), &name_of(&map), 1).await.map(|()| Value::Null)),

@@ -12,7 +12,7 @@ use super::{
 /// What the API fills in, kind by kind, and that the same apply changes nothing afterwards.
 pub(super) async fn defaults(api: &Api) -> Value {
     let space = api.namespace("defaults").await;
-    let mut seen = Map::new();
+    let mut results = Map::new();
     for object in objects::one_of_each(&space) {
         let name = name_of(&object);
         let applied = api.apply(&object).await;
@@ -20,12 +20,12 @@ pub(super) async fn defaults(api: &Api) -> Value {
             outcome(api.cluster.dry_run(&context(), &object, None).await.map(Option::unwrap_or_default));
         let live = api.get(&name).await.map(|live| plain(&honey_kube::normalise(&live)));
         let is_empty = live.as_ref() == Some(&next);
-        seen.insert(
+        results.insert(
             format!("{} {}", name.kind, name.name),
             json!({ "applied": applied, "a second apply changes nothing": is_empty }),
         );
     }
-    seen.into()
+    results.into()
 }
 
 /// A dry run leaves nothing, and says of what is not there yet that it cannot compare.
@@ -114,9 +114,9 @@ pub(super) async fn generations(api: &Api) -> Value {
     let space = api.namespace("generations").await;
     let mut object = objects::deployment(&space, "web", 0);
     let name = name_of(&object);
-    let mut seen = Map::new();
+    let mut results = Map::new();
     let mut note = |what: &str, applied: &Value| {
-        seen.insert(what.to_owned(), applied["metadata"]["generation"].clone());
+        results.insert(what.to_owned(), applied["metadata"]["generation"].clone());
     };
     note("made", &api.must(&object).await);
     until("the controller has seen it", async || {
@@ -134,5 +134,5 @@ pub(super) async fn generations(api: &Api) -> Value {
     api.cluster.scale(&context(), &name, 1).await.expect("a scale");
     note("scaled", &api.get(&name).await.expect("it is there"));
     let is_same = before["metadata"]["resourceVersion"] == same["metadata"]["resourceVersion"];
-    json!({ "generation": seen, "an apply without a change leaves the version": is_same })
+    json!({ "generation": results, "an apply without a change leaves the version": is_same })
 }

@@ -126,13 +126,13 @@ impl Drop for World {
         if !std::thread::panicking() {
             return;
         }
-        for words in [
+        for line in [
             "get pods --all-namespaces",
             "-n shop get events",
             "-n cert-manager logs deployment/cert-manager --tail=30",
         ] {
-            let words: Vec<&str> = words.split(' ').collect();
-            println!("{}", self.cluster.operator.kubectl(&words).output());
+            let argv: Vec<&str> = line.split(' ').collect();
+            println!("{}", self.cluster.operator.kubectl(&argv).output());
         }
         println!("{}\n{}", self.authority.log(), self.names.describe());
     }

@@ -43,12 +43,13 @@ pub(crate) fn play(cluster: &TestCluster) {
     cluster.server(1).must(&format!("head -c 62M /dev/zero >{BALLAST}")).unwrap();
     wait_for_pressure(operator, true);
     operator.edit_file("k8s/web.yaml", "EDITION: spring", "EDITION: summer");
-    let told = operator.honey(&["apply", "--yes"]).code(4).output();
-    for words in ["HNY0651", "Deployment/web", &format!("the disk of {node} is full"), "df -h", "--resume"] {
-        assert!(told.contains(words), "`{words}` is not told:\n{told}");
+    let output = operator.honey(&["apply", "--yes"]).code(4).output();
+    for expected in ["HNY0651", "Deployment/web", &format!("the disk of {node} is full"), "df -h", "--resume"]
+    {
+        assert!(output.contains(expected), "`{expected}` is not told:\n{output}");
     }
     let edition = field(operator, "shop", &["configmap/settings"], "{.data.EDITION}");
-    assert_eq!(edition, "summer", "what is done stays done\n{told}");
+    assert_eq!(edition, "summer", "what is done stays done\n{output}");
 
     make_room(cluster);
     wait_for_pressure(operator, false);

@@ -100,8 +100,8 @@ fn with_the_lock(operator: &Operator, database: &Postgres, url: &str) {
         if applying.try_wait().unwrap().is_some() { Ok(()) } else { arrived }
     });
     database.execute("INSERT INTO allowed DEFAULT VALUES").unwrap();
-    let told = Operator::end(applying).code(0).output();
-    assert!(met, "the two were never there at once:\n{told}");
+    let output = Operator::end(applying).code(0).output();
+    assert!(met, "the two were never there at once:\n{output}");
 
     for namespace in ["other", "shop"] {
         assert_eq!(reported(operator, namespace), "7", "the version that the pod in `{namespace}` reports");

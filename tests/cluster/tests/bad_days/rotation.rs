@@ -27,16 +27,16 @@ pub(crate) fn play(cluster: &TestCluster) {
     // As honey tells the operator to.
     operator.write("project/secrets/password", GOOD);
     let refused = refused.code(1);
-    let told = refused.output();
-    for words in ["HNY0721", "Deployment/web", "the password is refused"] {
-        assert!(told.contains(words), "`{words}` is not told:\n{told}");
+    let output = refused.output();
+    for expected in ["HNY0721", "Deployment/web", "the password is refused"] {
+        assert!(output.contains(expected), "`{expected}` is not told:\n{output}");
     }
-    assert!(visits.all > 0 && visits.failed.is_empty(), "{visits:?}\n{told}");
+    assert!(visits.all > 0 && visits.failed.is_empty(), "{visits:?}\n{output}");
     let now = pods(operator);
-    assert!(now.contains(&serving), "the pod that served was {serving}, and now there are {now}\n{told}");
+    assert!(now.contains(&serving), "the pod that served was {serving}, and now there are {now}\n{output}");
     assert_eq!(ask(page(cluster)), Ok(good_page));
     let held = field(operator, "shop", &["secret/app"], "{.data.PASSWORD}");
-    assert_eq!(held, STANDARD.encode(GOOD), "what the next pod would get\n{told}");
+    assert_eq!(held, STANDARD.encode(GOOD), "what the next pod would get\n{output}");
     settled(operator);
 
     let [history, list] =
@@ -59,8 +59,8 @@ fn pods(operator: &Operator) -> String {
 fn nothing_tells(operator: &Operator, runs: &[Ran]) {
     for value in [FIRST_PASSWORD, GOOD, WRONG] {
         for spelled in [value.to_owned(), STANDARD.encode(value)] {
-            for told in runs.iter().map(Ran::output) {
-                assert!(!told.contains(&spelled), "`{spelled}` is told:\n{told}");
+            for output in runs.iter().map(Ran::output) {
+                assert!(!output.contains(&spelled), "`{spelled}` is told:\n{output}");
             }
             let mut search = Command::new("grep");
             search.args(["-rlF", "--exclude-dir=secrets", &spelled]).arg(operator.project().join(".honey"));

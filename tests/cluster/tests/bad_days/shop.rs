@@ -128,8 +128,8 @@ pub(crate) fn described(cluster: &TestCluster) -> String {
         "get events --all-namespaces --sort-by=.metadata.creationTimestamp",
         "get nodes -o jsonpath={.items[*].spec.taints}{.items[*].status.conditions}",
     ] {
-        let words: Vec<&str> = line.split(' ').collect();
-        parts.push(format!("kubectl {line}\n{}", cluster.operator.kubectl(&words).output()));
+        let argv: Vec<&str> = line.split(' ').collect();
+        parts.push(format!("kubectl {line}\n{}", cluster.operator.kubectl(&argv).output()));
     }
     parts.push(cluster.server(1).shell(MACHINE).map_or_else(|why| why.to_string(), |ended| ended.text()));
     parts.push(cluster.operator.honey(&["history"]).output());

@@ -29,9 +29,9 @@ pub(crate) fn listed(cluster: &TestCluster) {
     let listing = cluster.operator.document(&["node", "list"]);
     assert_eq!((&listing["voters"], &listing["needed"]), (&json!(3), &json!(2)), "{listing}");
     let lines = listing["nodes"].as_array().unwrap();
-    let seen = nodes(&cluster.operator);
-    assert_eq!(lines.len(), seen.len());
-    for (number, node) in seen.iter().enumerate() {
+    let by_kubectl = nodes(&cluster.operator);
+    assert_eq!(lines.len(), by_kubectl.len());
+    for (number, node) in by_kubectl.iter().enumerate() {
         let line = lines.iter().find(|line| line["node"] == node.name.as_str()).unwrap();
         assert_eq!(line["name"], format!("node-{}", number + 1), "{listing}");
         assert_eq!(line["address"], cluster.server(number + 1).ipv4(), "{listing}");

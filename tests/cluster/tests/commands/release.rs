@@ -26,8 +26,8 @@ pub(crate) fn upgraded(cluster: &TestCluster, log: &WorkerLog) {
 /// From when to when k3s was down the last time, in microseconds of the clock that all boxes share.
 fn last_stop(server: &TestBox) -> Range<u64> {
     let moment = |field: &str| -> u64 {
-        let said = server.must(&format!("systemctl show k3s --value --property {field}")).unwrap();
-        said.trim().parse().unwrap_or_else(|_| panic!("{field}: `{said}`"))
+        let printed = server.must(&format!("systemctl show k3s --value --property {field}")).unwrap();
+        printed.trim().parse().unwrap_or_else(|_| panic!("{field}: `{printed}`"))
     };
     let stop = moment("ActiveExitTimestampMonotonic")..moment("ActiveEnterTimestampMonotonic");
     assert!(!stop.is_empty(), "{}: {stop:?}", server.name());

@@ -61,7 +61,7 @@ impl Change {
     pub(crate) fn is_refused(&self, machine: &TestBox) {
         let patch = ["patch", self.object.as_str(), "--type", "merge", "--patch", self.patch.as_str()];
         let ended = machine.exec(&[&KUBECTL[..], &patch[..]].concat()).unwrap();
-        let said = ended.text() + &ended.errors();
-        assert!(!ended.ok() && said.contains("has been modified"), "{}: {said}", self.object);
+        let output = ended.text() + &ended.errors();
+        assert!(!ended.ok() && output.contains("has been modified"), "{}: {output}", self.object);
     }
 }

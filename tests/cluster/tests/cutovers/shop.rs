@@ -198,10 +198,10 @@ impl Shop {
             Ending::Abort => vec!["cutover", "--abort"],
             Ending::Failover => vec!["failover", "--to", to, "--yes"],
         };
-        let mut seen = String::new();
+        let mut transcript = String::new();
         for command in [&first[..], &resume[..]].into_iter().cycle().take(COMMANDS) {
             let ran = who.honey(command);
-            seen += &format!("$ honey {}\n{}exit {}\n", command.join(" "), ran.output(), ran.code);
+            transcript += &format!("$ honey {}\n{}exit {}\n", command.join(" "), ran.output(), ran.code);
             self.led_to();
             // An instance that is dead is nobody's production.
             let active = self.active().filter(|active| ending != Ending::Failover || active == to);
@@ -209,7 +209,7 @@ impl Shop {
                 return active;
             }
         }
-        panic!("a dead end:\n{seen}");
+        panic!("a dead end:\n{transcript}");
     }
 
     /// A state that is old has nothing unfinished, and may name the wrong instance. Types what honey advises then, and gives
@@ -228,16 +228,16 @@ impl Shop {
     /// keep it from that.
     fn clone_is_refused(&self, to: &str) {
         let ran = self.stranger.honey(&["apply", "--yes", "--set", &format!("project.default={to}")]);
-        let is_told = ["HNY0870", "HNY0871"].iter().any(|code| ran.stderr.contains(*code));
-        assert!(ran.code != 0 && is_told, "production is another state's: {}", ran.output());
+        let is_reported = ["HNY0870", "HNY0871"].iter().any(|code| ran.stderr.contains(*code));
+        assert!(ran.code != 0 && is_reported, "production is another state's: {}", ran.output());
         let _ = fs::remove_dir_all(self.stranger.project().join(".honey"));
     }
 
     /// The active instance; none while something is unfinished.
     fn active(&self) -> Option<String> {
-        let shown = self.cluster.operator.document(&["state", "show"]);
-        let is_over = shown["unfinished"].is_null() && shown["active"]["phase"] == "instance";
-        is_over.then(|| shown["active"]["name"].as_str().unwrap().to_owned())
+        let summary = self.cluster.operator.document(&["state", "show"]);
+        let is_over = summary["unfinished"].is_null() && summary["active"]["phase"] == "instance";
+        is_over.then(|| summary["active"]["name"].as_str().unwrap().to_owned())
     }
 
     /// A cutover leaves a standby that can take over as it is. Only where somebody has scaled its worker an apply puts that

@@ -177,8 +177,9 @@ impl Drop for Clusters {
         println!("singletons: {:#?}", self.log.lives());
         for instance in INSTANCES {
             for kinds in ["configmaps,deployments,jobs,services,pods", "events"] {
-                let said = self.kubectl(instance, &["get", kinds, "-o", "wide", "--request-timeout", "20s"]);
-                println!("{instance}$ kubectl get {kinds}\n{}", said.output());
+                let printed =
+                    self.kubectl(instance, &["get", kinds, "-o", "wide", "--request-timeout", "20s"]);
+                println!("{instance}$ kubectl get {kinds}\n{}", printed.output());
             }
         }
     }

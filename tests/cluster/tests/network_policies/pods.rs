@@ -87,10 +87,10 @@ impl<'a> Pods<'a> {
     fn within(&self, from: &str, text: &str, to: &[&str]) -> Command {
         let network = (from != "node").then(|| format!("--net={}", self.by_name[from].network));
         let places: Vec<String> = to.iter().map(|to| self.place(to)).collect();
-        let mut words: Vec<&str> = network.iter().flat_map(|network| ["nsenter", network.as_str()]).collect();
-        words.extend(["sh", "-c", text, "sh"]);
-        words.extend(places.iter().map(String::as_str));
-        self.server.command(&words).unwrap()
+        let mut argv: Vec<&str> = network.iter().flat_map(|network| ["nsenter", network.as_str()]).collect();
+        argv.extend(["sh", "-c", text, "sh"]);
+        argv.extend(places.iter().map(String::as_str));
+        self.server.command(&argv).unwrap()
     }
 
     /// Address and port of what a table calls `name:port`.
@@ -171,8 +171,8 @@ fn of_interest(object: Value) -> Option<Value> {
 
 /// The rows of a table: who asks, and for each column whom, and what is said of it. Nobody asks itself.
 fn rows(table: &str) -> Vec<(&str, Vec<(&str, &str)>)> {
-    let words = table.lines().map(|line| line.split_whitespace().collect::<Vec<&str>>());
-    let mut lines = words.filter(|line| !line.is_empty());
+    let split_lines = table.lines().map(|line| line.split_whitespace().collect::<Vec<&str>>());
+    let mut lines = split_lines.filter(|line| !line.is_empty());
     let columns = lines.next().unwrap();
     let mut rows = Vec::new();
     for row in lines {

@@ -12,20 +12,21 @@ pub(super) async fn commit(folder: &Path, file: Option<&str>) -> Result<String, 
     let refused =
         |summary: String, help: &str| Diagnostic::error(codes::IMAGE_NOT_BUILT, summary).with_help(help);
     let own = "name what you build: `honey build --tag trial`";
-    let shown = folder.display();
+    let display_path = folder.display();
     let arguments = ["status", "--porcelain", "--", "."].into_iter().chain(file);
     let changed = match git(folder, &arguments.collect::<Vec<_>>()).await {
         Ok(text) => text,
-        Err(why) => return Err(refused(format!("`{shown}` has no commit: {why}"), own)),
+        Err(why) => return Err(refused(format!("`{display_path}` has no commit: {why}"), own)),
     };
     if let Some(first) = changed.lines().next() {
         let more = changed.lines().count() - 1;
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        let summary = format!("`{shown}` has changes that are not committed: {}{more}", visible(first, 120));
+        let summary =
+            format!("`{display_path}` has changes that are not committed: {}{more}", visible(first, 120));
         return Err(refused(summary, &format!("commit them, or {own}")));
     }
     let text = git(folder, &["rev-parse", "--short=12", "HEAD"]).await;
-    text.map_err(|why| refused(format!("`{shown}` has no commit: {why}"), own))
+    text.map_err(|why| refused(format!("`{display_path}` has no commit: {why}"), own))
 }
 
 async fn git(folder: &Path, arguments: &[&str]) -> Result<String, String> {

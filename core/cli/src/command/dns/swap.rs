@@ -58,14 +58,14 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                 .message(&format!("raising the start fence of `{instance}`, which a failover left open"));
         }
         execute(&wired.session, &swap).await?;
-        let mut shown = serde_json::to_value(&swap).unwrap_or_default();
-        shown["vendor_calls"] = serde_json::json!(wired.vendor_calls());
+        let mut document = serde_json::to_value(&swap).unwrap_or_default();
+        document["vendor_calls"] = serde_json::json!(wired.vendor_calls());
         let done = match count {
             0 if swap.unfenced.is_empty() => format!("No changes: all names point to `{}`", arguments.to),
             0 => format!("All names point to `{}` already", arguments.to),
             _ => format!("{count} names point to `{}`", arguments.to),
         };
-        context.output.show(|_| done, &shown)?;
+        context.output.show(|_| done, &document)?;
         Ok(Exit::Done)
     })
 }

@@ -41,8 +41,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         {
             return Err(fault.into());
         }
-        let shown = Snapshots { instance, snapshots: listed.snapshots.iter().map(line).collect() };
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        let view = Snapshots { instance, snapshots: listed.snapshots.iter().map(line).collect() };
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(Exit::Done)
     })
 }

@@ -49,7 +49,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         let preview = prepare(&wired.session, &instance, &arguments.snapshot, &arguments.without).await?;
         let cluster = format!("{}-{instance}", wired.session.config.project.name);
         let plan = &preview.plan;
-        let shown = RestoreView {
+        let view = RestoreView {
             cluster: cluster.clone(),
             snapshot: plan.snapshot.clone(),
             age_seconds: preview.age_seconds,
@@ -60,11 +60,11 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         };
         wired.view.clear();
         if arguments.plan_only {
-            context.output.show(|theme| shown.human(theme), &shown)?;
+            context.output.show(|theme| view.human(theme), &view)?;
             return Ok(Exit::Done);
         }
         if !context.output.json {
-            context.output.message(&shown.human(&context.output.stderr));
+            context.output.message(&view.human(&context.output.stderr));
         }
         let question = format!("This sets the cluster `{cluster}` back. Its name, to go on:");
         context.confirm_name(&question, &cluster, arguments.confirm.as_deref()).await?;

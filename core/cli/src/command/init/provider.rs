@@ -48,12 +48,12 @@ impl Provider {
     /// # Errors
     /// Why there is none, in words.
     pub(super) fn named(name: &str) -> Result<Self, String> {
-        let shown = honey_model::text::visible(name, 60);
+        let escaped = honey_model::text::visible(name, 60);
         if !is_file(name) {
             let found = known().iter().find(|provider| provider.id.eq_ignore_ascii_case(name));
-            return found.cloned().ok_or_else(|| format!("there is no provider `{shown}`"));
+            return found.cloned().ok_or_else(|| format!("there is no provider `{escaped}`"));
         }
-        let wrong = |why: String| format!("`{shown}` cannot be used: {why}");
+        let wrong = |why: String| format!("`{escaped}` cannot be used: {why}");
         let path = path_of(Path::new(""), name);
         let bytes = std::fs::read(&path).map_err(|error| wrong(error.to_string()))?;
         let (id, init) = Artifact::read_init(&bytes).map_err(|error| wrong(error.to_string()))?;

@@ -34,9 +34,12 @@ pub(super) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         }
         Ok(true)
     })?;
-    let shown = folder.display().to_string();
-    let text =
-        if stopped { format!("the lab in {shown} has stopped") } else { format!("no lab runs in {shown}") };
-    context.output.show(|_| text, &json!({ "folder": shown, "stopped": stopped }))?;
+    let display_path = folder.display().to_string();
+    let text = if stopped {
+        format!("the lab in {display_path} has stopped")
+    } else {
+        format!("no lab runs in {display_path}")
+    };
+    context.output.show(|_| text, &json!({ "folder": display_path, "stopped": stopped }))?;
     Ok(Exit::Done)
 }

@@ -126,11 +126,14 @@ fn spawn(arguments: &Arguments, folder: &Path) -> Result<Child, Failure> {
     Ok(command.stdin(Stdio::null()).stdout(log).stderr(error).process_group(0).spawn()?)
 }
 
-async fn wait(shown: &Path, folder: &Path, mut child: Child) -> Result<Value, Failure> {
+async fn wait(display_path: &Path, folder: &Path, mut child: Child) -> Result<Value, Failure> {
     let answering = async {
         loop {
             if let Ok(Some(status)) = child.try_wait() {
-                return Err(failed(shown, &format!("it ended with {status}; see lab.log in the folder")));
+                return Err(failed(
+                    display_path,
+                    &format!("it ended with {status}; see lab.log in the folder"),
+                ));
             }
             if control::ask(folder, "GET", "/world").await.is_ok() {
                 return Ok(());
@@ -142,12 +145,12 @@ async fn wait(shown: &Path, folder: &Path, mut child: Child) -> Result<Value, Fa
         Ok(answered) => answered?,
         Err(_) => {
             let _ = child.kill();
-            return Err(failed(shown, "it did not answer within a minute; see lab.log in the folder"));
+            return Err(failed(display_path, "it did not answer within a minute; see lab.log in the folder"));
         }
     }
-    let about = control::about(folder).ok_or_else(|| failed(shown, "its lab.json cannot be read"))?;
+    let about = control::about(folder).ok_or_else(|| failed(display_path, "its lab.json cannot be read"))?;
     Ok(
-        json!({ "folder": shown, "endpoints": about["endpoints"], "control": about["control"], "pid": about["pid"] }),
+        json!({ "folder": display_path, "endpoints": about["endpoints"], "control": about["control"], "pid": about["pid"] }),
     )
 }
 

@@ -31,14 +31,14 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     with_session(context, Scope::One(arguments.provider.as_deref()), Show::Nothing, async |wired| {
         let instance = Context::chosen(&wired.loaded)?;
         let listed = list(&wired.session, &instance).await?;
-        let shown = Nodes {
+        let view = Nodes {
             instance,
             nodes: listed.nodes.into_iter().map(line).collect(),
             voters: listed.voters,
             needed: listed.needed,
             unreachable: listed.unreachable.map(|fault| fault.to_string()),
         };
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(Exit::Done)
     })
 }

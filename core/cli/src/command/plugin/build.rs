@@ -61,10 +61,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let output =
         arguments.output.clone().unwrap_or_else(|| arguments.folder.join(format!("{}.wasm", written.id)));
     std::fs::write(&output, &artifact).map_err(of_file(&output))?;
-    let shown = of_artifact(&found, &artifact, output.display().to_string());
+    let view = of_artifact(&found, &artifact, output.display().to_string());
     context.output.show(
-        |_| format!("{}: {} {}, {} bytes", output.display(), shown.id, shown.version, artifact.len()),
-        &shown,
+        |_| format!("{}: {} {}, {} bytes", output.display(), view.id, view.version, artifact.len()),
+        &view,
     )?;
     Ok(Exit::Done)
 }

@@ -31,21 +31,21 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
         };
         let bytes = std::fs::read(path).map_err(|error| unusable(error.to_string()))?;
         let artifact = Artifact::read(&bytes).map_err(|error| unusable(error.to_string()))?;
-        let shown = of_artifact(&artifact, &bytes, path.display().to_string());
-        context.output.show(|theme| inspect(&shown, theme), &shown)?;
+        let view = of_artifact(&artifact, &bytes, path.display().to_string());
+        context.output.show(|theme| inspect(&view, theme), &view)?;
         return Ok(Exit::Done);
     }
     context.block_on(async {
         let found = installed(context).await?;
-        let Some(shown) = found.shown.iter().find(|shown| shown.id == arguments.plugin) else {
-            let known: Vec<&str> = found.shown.iter().map(|shown| shown.id.as_str()).collect();
+        let Some(view) = found.views.iter().find(|view| view.id == arguments.plugin) else {
+            let known: Vec<&str> = found.views.iter().map(|view| view.id.as_str()).collect();
             let finding = Diagnostic::error(
                 codes::PLUGIN_NOT_LOADED,
                 format!("there is no plugin `{}`", arguments.plugin),
             );
             return Err(Failure::usage(finding.with_help(format!("known are: {}", known.join(", ")))));
         };
-        context.output.show(|theme| inspect(shown, theme), shown)?;
+        context.output.show(|theme| inspect(view, theme), view)?;
         Ok(Exit::Done)
     })
 }

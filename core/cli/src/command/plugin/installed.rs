@@ -9,7 +9,7 @@ use crate::{builtin, context::Context, environment, failure::Failure};
 
 /// What is loaded, and what is only there to be used.
 pub(super) struct Found {
-    pub(super) shown: Vec<PluginView>,
+    pub(super) views: Vec<PluginView>,
     pub(super) loaded: Vec<std::sync::Arc<Plugin>>,
     pub(super) lock: LockFile,
     pub(super) base: std::path::PathBuf,
@@ -26,7 +26,7 @@ pub(super) async fn installed(context: &Context) -> Result<Found, Failure> {
     };
     let lock = honey_app::lock_file(&base)?;
     let builtin = builtin::plugins();
-    let mut shown = Vec::new();
+    let mut views = Vec::new();
     let mut plugins = Vec::new();
     let mut used = std::collections::BTreeSet::new();
     if let Some(loaded) = configured {
@@ -34,15 +34,15 @@ pub(super) async fn installed(context: &Context) -> Result<Found, Failure> {
         let host = honey_app::offline_host(environment::cache_directory())?;
         for id in &used {
             match honey_app::specification(&loaded.config, &LockFile::default(), id, &base, &builtin) {
-                Err(problem) => shown.push(unusable(id, &problem)),
+                Err(problem) => views.push(unusable(id, &problem)),
                 Ok(specification) => {
                     let source = source_of(&specification.source);
                     match host.load(specification).await {
                         Ok(plugin) => {
-                            shown.push(of_plugin(&plugin, source, &lock));
+                            views.push(of_plugin(&plugin, source, &lock));
                             plugins.push(plugin);
                         }
-                        Err(error) => shown.push(unusable(id, &honey_app::finding(id, error))),
+                        Err(error) => views.push(unusable(id, &honey_app::finding(id, error))),
                     }
                 }
             }
@@ -50,13 +50,13 @@ pub(super) async fn installed(context: &Context) -> Result<Found, Failure> {
     }
     for (id, bytes) in builtin.iter().filter(|(id, _)| !used.contains(*id)) {
         match Artifact::read(bytes) {
-            Ok(artifact) => shown.push(of_artifact(&artifact, bytes, "builtin, not used".to_owned())),
+            Ok(artifact) => views.push(of_artifact(&artifact, bytes, "builtin, not used".to_owned())),
             Err(error) => {
-                shown.push(unusable(id, &Diagnostic::error(codes::PLUGIN_UNUSABLE, error.to_string())));
+                views.push(unusable(id, &Diagnostic::error(codes::PLUGIN_UNUSABLE, error.to_string())));
             }
         }
     }
-    Ok(Found { shown, loaded: plugins, lock, base })
+    Ok(Found { views, loaded: plugins, lock, base })
 }
 
 fn source_of(source: &PluginSource) -> String {

@@ -17,7 +17,7 @@ pub(crate) struct Arguments {}
 pub(crate) fn run(context: &Context, _arguments: &Arguments) -> Result<Exit, Failure> {
     context.block_on(async {
         let found = installed(context).await?;
-        context.output.show(|theme| list(&found.shown, theme), &found.shown)?;
+        context.output.show(|theme| list(&found.views, theme), &found.views)?;
         Ok(Exit::Done)
     })
 }

@@ -25,7 +25,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     }
     context.block_on(async {
         let mut found = installed(context).await?;
-        if let Some(broken) = found.shown.iter().find(|shown| shown.problem.is_some()) {
+        if let Some(broken) = found.views.iter().find(|view| view.problem.is_some()) {
             let text = format!(
                 "`{}` cannot be locked: {}",
                 broken.id,

@@ -52,10 +52,11 @@ include!(concat!(env!("OUT_DIR"), "/sdk.rs"));
 const VENDORED: &str = "vendor/honey";
 
 /// What no crate can be called that a test uses: words of Rust, its own crates, and those that the new one needs.
-const WORDS: &str = "abstract alloc as async await become box break const continue core crate do dyn else \
-                     enum extern false final fn for gen honey-sdk if impl in let loop macro match mod move \
-                     mut override priv proc-macro pub ref return self serde static std struct super test \
-                     trait true try type typeof unsafe unsized use virtual where while yield";
+const RESERVED_NAMES: &str = "\
+    abstract alloc as async await become box break const continue core crate do dyn else enum extern \
+    false final fn for gen honey-sdk if impl in let loop macro match mod move mut override priv \
+    proc-macro pub ref return self serde static std struct super test trait true try type typeof unsafe \
+    unsized use virtual where while yield";
 
 /// Types that the new files name.
 const TYPES: &str = "BTreeMap Box Client Clone Context Copy Default Deserialize Desired Drop Err Fault Field \
@@ -140,13 +141,17 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             write(&folder.join(VENDORED).join(path), text)?;
         }
     }
-    let shown = folder.display().to_string();
+    let display_path = folder.display().to_string();
     let next = ["cargo test", "honey plugin build .", "honey plugin test ."];
     context.output.show(
         |_| {
-            format!("wrote the {} `{name}` to {shown}\nnext, in that folder: {}", names.role, next.join(", "))
+            format!(
+                "wrote the {} `{name}` to {display_path}\nnext, in that folder: {}",
+                names.role,
+                next.join(", ")
+            )
         },
-        &json!({ "written": shown, "name": name, "role": names.role, "sdk": sdk, "next": next }),
+        &json!({ "written": display_path, "name": name, "role": names.role, "sdk": sdk, "next": next }),
     )?;
     Ok(Exit::Done)
 }
@@ -167,7 +172,11 @@ fn named(name: &str) -> Result<&str, Failure> {
 
 /// What the crate is called: as the plugin, if a crate can be.
 fn package(name: &str) -> String {
-    if WORDS.split(' ').any(|word| word == name) { format!("{name}-plugin") } else { name.to_owned() }
+    if RESERVED_NAMES.split(' ').any(|word| word == name) {
+        format!("{name}-plugin")
+    } else {
+        name.to_owned()
+    }
 }
 
 /// `my-vendor` as `MyVendor`; never a name that another type has.

@@ -123,7 +123,7 @@ fn unusable(text: String, help: &str) -> Failure {
 
 /// The report as people see it.
 fn view_of(report: &Report) -> conformance::Report {
-    let shown_row = |row: &honey_conformance::Row| conformance::Row {
+    let row_view = |row: &honey_conformance::Row| conformance::Row {
         check: row.check.to_owned(),
         verdict: match row.verdict {
             Verdict::Holds => conformance::Verdict::Pass,
@@ -145,6 +145,6 @@ fn view_of(report: &Report) -> conformance::Report {
             report.requests,
             report.seconds
         ),
-        rows: report.checks.iter().map(shown_row).collect(),
+        rows: report.checks.iter().map(row_view).collect(),
     }
 }

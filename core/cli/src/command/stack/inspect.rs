@@ -46,14 +46,14 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let stack = stack.filter(|stack| path_of(&folder, &stack.source) == path_of(&folder, &source));
     let release = stack.and_then(|stack| stack.release.as_deref()).unwrap_or(name);
     let namespace = stack.map_or(name, |stack| stack.namespace.as_str());
-    let told = StackContext {
+    let stack_context = StackContext {
         release: release.to_owned(),
         namespace: namespace.to_owned(),
         k3s: config.as_ref().map(|config| config.cluster.k3s.clone()).unwrap_or_default(),
         parameters: stack.map(|stack| stack.parameters.clone()).unwrap_or_default(),
     };
-    let found =
-        propose(&source, &folder, &told).map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
+    let found = propose(&source, &folder, &stack_context)
+        .map_err(|findings| Failure::Diagnostics(Exit::Usage, findings))?;
     context.output.show(|_| text::tables(&source, &found, project, BTreeSet::new()).whole(), &found)?;
     Ok(Exit::Done)
 }

@@ -41,9 +41,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let written = toml::Value::from(from_here(&file, &context.folder()?)?);
     let (own, public) = Keys::generate();
     private_file::create(&file, own.expose()).map_err(|error| refused(&file, error))?;
-    let shown = file.display();
+    let display_path = file.display();
     let text = format!(
-        "{public}\n\nyour private key is in {shown}. In honey.toml:\n\n  [secrets]\n  state-key = {{ file = {written} }}\n\n  \
+        "{public}\n\nyour private key is in {display_path}. In honey.toml:\n\n  [secrets]\n  state-key = {{ file = {written} }}\n\n  \
          [state.keys]\n  recipients = [\"{public}\"]\n  own = \"state-key\""
     );
     context.output.show(|_| text.clone(), &json!({ "public": public, "file": file }))?;

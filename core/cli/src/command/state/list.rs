@@ -49,8 +49,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             id: record.id.clone(),
         };
         let named = state.resources.iter().filter(|(address, _)| is_named(address));
-        let shown = Records { serial: state.serial, resources: named.map(recorded).collect() };
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        let view = Records { serial: state.serial, resources: named.map(recorded).collect() };
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(Exit::Done)
     })
 }

@@ -86,7 +86,7 @@ fn describe(answer: &Answer) -> String {
         Answer::NotBuilt => "not built".to_owned(),
         Answer::CannotAsk { why } => format!("could not be asked: {}", visible(why, 200)),
         Answer::Silent { why } => format!("does not answer: {}", visible(why, 200)),
-        Answer::Said { record, running } => {
+        Answer::Reported { record, running } => {
             let recorded = match record {
                 Some(record) => {
                     format!(

@@ -25,7 +25,7 @@ pub(crate) fn run(context: &Context) -> Result<Exit, Failure> {
     context.block_on(async {
         let place = opening(&loaded)?.place().await?;
         let state = place.store.load().await?;
-        let shown = Summary {
+        let view = Summary {
             home: place.location,
             shared: loaded.config.state.is_shared(),
             serial: state.as_ref().map_or(0, |state| state.serial),
@@ -38,7 +38,7 @@ pub(crate) fn run(context: &Context) -> Result<Exit, Failure> {
                 .await?
                 .map(|holder| format!("{}: {}", holder.who, holder.command)),
         };
-        context.output.show(|theme| shown.human(theme), &shown)?;
+        context.output.show(|theme| view.human(theme), &view)?;
         Ok(Exit::Done)
     })
 }

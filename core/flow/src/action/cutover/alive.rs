@@ -57,8 +57,8 @@ pub(super) async fn works_by_any_access(session: &Session, instance: &str) -> Re
 /// HNY0825 where it answers, or where only honey's access to it is known to be wrong.
 pub(super) async fn refuse(session: &Session, from: &str, to: &str) -> Result<(), FlowError> {
     let Err(fault) = works_by_any_access(session, from).await else { return Err(answers(from, to)) };
-    let said_off = session.off().iter().any(|off| off == from);
-    if is_silence(&fault) || said_off || is_silent(session, from).await {
+    let is_confirmed_off = session.off().iter().any(|off| off == from);
+    if is_silence(&fault) || is_confirmed_off || is_silent(session, from).await {
         return Ok(());
     }
     let text = format!("`{from}` may be at work, and honey cannot tell: {fault}");

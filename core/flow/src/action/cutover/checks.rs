@@ -228,7 +228,7 @@ pub(super) async fn alone(session: &Session, state: &State, plan: &CutoverPlan) 
         Source::Silent => epoch::ask_others(session, state, from).await,
     };
     let asked = answers.len();
-    answers.retain(|name, answer| name != to || matches!(answer, epoch::Answer::Said { .. }));
+    answers.retain(|name, answer| name != to || matches!(answer, epoch::Answer::Reported { .. }));
     let found = epoch::judge(&state.active, from, &answers, session.off());
     match found.into_iter().find(|finding| finding.severity == Severity::Error) {
         None => Ok(format!("{asked} instances")),

@@ -47,8 +47,8 @@ async fn note(session: &Session, plan: &mut CutoverPlan) -> Result<(), Fault> {
         return Ok(());
     }
     let machines = nodes(session, &plan.from).await.unwrap_or_default();
-    let shown = machines.iter().map(|server| format!("{} ({})", server.name, server.target.address));
-    let machines: Vec<String> = shown.collect();
+    let descriptions = machines.iter().map(|server| format!("{} ({})", server.name, server.target.address));
+    let machines: Vec<String> = descriptions.collect();
     let entry = HistoryEntry {
         what: "confirm-off".to_owned(),
         instance: plan.from.clone(),

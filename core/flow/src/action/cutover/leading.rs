@@ -129,17 +129,20 @@ fn ahead(moved: usize, to: &str) -> Diagnostic {
 /// Names that lead neither to the source nor to the target, and that a failover moves all the same.
 fn pointing_elsewhere(dns: &DnsMove, state: &State, from: &str, to: &str) -> Option<Diagnostic> {
     let of_source = [addresses(state, from, "ipv4"), addresses(state, from, "ipv6")].concat();
-    let is_away = |swap: &&RecordSwap| {
+    let points_elsewhere = |swap: &&RecordSwap| {
         swap.expect.iter().any(|value| !of_source.contains(value) && !swap.set.contains(value))
     };
-    let away = dns.swaps.iter().filter(is_away);
-    let away: Vec<String> =
-        away.map(|swap| format!("{} {} ({})", swap.record_type, swap.name, swap.expect.join(", "))).collect();
-    if away.is_empty() {
+    let diverted = dns.swaps.iter().filter(points_elsewhere);
+    let diverted: Vec<String> = diverted
+        .map(|swap| format!("{} {} ({})", swap.record_type, swap.name, swap.expect.join(", ")))
+        .collect();
+    if diverted.is_empty() {
         return None;
     }
-    let text =
-        format!("somebody led names away from `{from}`, and they move to `{to}` too: {}", listed(&away, 3));
+    let text = format!(
+        "somebody led names away from `{from}`, and they move to `{to}` too: {}",
+        listed(&diverted, 3)
+    );
     let help = "if production runs there by now, do not go on";
     Some(Diagnostic::warning(codes::NAMES_LEAD_ELSEWHERE, text).with_help(help).at("dns.names"))
 }

@@ -48,9 +48,9 @@ pub async fn prepare(session: &Session, to: &str) -> Result<(CutoverPlan, Scorec
     }
     if let Some(found) = queue::unfinished(session).await.transpose() {
         score.warnings.extend(found.as_ref().ok().and_then(|jobs| queue::warning(&plan.from, *jobs)));
-        let untold =
+        let not_counted =
             |fault: Fault| format!("{fault}; without `queue-url` in [cutover] nobody waits for them");
-        let found = found.map(|jobs| format!("{jobs} are unfinished")).map_err(untold);
+        let found = found.map(|jobs| format!("{jobs} are unfinished")).map_err(not_counted);
         score.add("source's jobs are counted", found);
     }
     check_target(session, &state, plan, score).await

@@ -30,7 +30,7 @@ pub(super) async fn unrecorded(
     desired.resources.retain(|address, wanted| address.scope() == instance && wanted.driver != DRIVER);
     let stays = |wanted: &Resource| wanted.lifecycle.adopt && !state.resources.contains_key(&wanted.address);
     if desired.resources.values().any(stays)
-        && matches!(epoch::ask(session, state, instance).await, epoch::Answer::Said { .. })
+        && matches!(epoch::ask(session, state, instance).await, epoch::Answer::Reported { .. })
     {
         let text = format!("a cluster runs on `{instance}`, and this state does not know it");
         let help = format!("`honey apply --provider {instance}` records what exists; then destroy it");
@@ -46,14 +46,14 @@ pub(super) async fn unrecorded(
     required_secrets::check_plugins(session, &drivers).await?;
     desired.scopes.clear();
     let wanted = desired.resources.clone();
-    let seen = observe(session, desired, state).await.observed;
+    let observed = observe(session, desired, state).await.observed;
     if let Some(Observation::Failed(fault)) =
-        seen.resources.values().find(|seen| matches!(seen, Observation::Failed(_)))
+        observed.resources.values().find(|observation| matches!(observation, Observation::Failed(_)))
     {
         return Err(FlowError::Fault(Fault::clone(fault)));
     }
     let missing = wanted.into_iter().filter(|(address, _)| !state.resources.contains_key(address));
-    let ours = missing.filter_map(|(address, wanted)| match seen.resources.get(&address) {
+    let ours = missing.filter_map(|(address, wanted)| match observed.resources.get(&address) {
         Some(Observation::Found(found)) if found.ownership == Ownership::Ours => {
             let record = Record::of_found(&wanted.kind, &wanted.driver, found, wanted.dependencies());
             Some((address, record))

@@ -16,7 +16,7 @@ use super::{Tokens, Wanted, asking, list};
 use crate::{FlowError, Session, image::accounts::registry, phase::secret::required_secrets};
 
 /// Places that are named of one failure.
-const SHOWN: usize = 2;
+const MAX_LISTED: usize = 2;
 
 /// What the plugins said.
 pub(super) struct Checked {
@@ -165,9 +165,9 @@ fn refused(
         let advice = fault.help.map_or_else(|| "check ".to_owned(), |help| format!("{help}; set it in "));
         fault.help = Some(advice + &list(&about));
     }
-    let more = places.len().saturating_sub(SHOWN);
+    let more = places.len().saturating_sub(MAX_LISTED);
     if more > 0 {
-        places = places.into_iter().take(SHOWN).chain([format!("{more} more")]).collect();
+        places = places.into_iter().take(MAX_LISTED).chain([format!("{more} more")]).collect();
     }
     let check = Check::failed(plugin, fault);
     match places.len() {

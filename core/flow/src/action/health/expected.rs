@@ -127,9 +127,9 @@ async fn with_left_out(
 /// One line of what a plan of a part says, and of whether all is there. `deleted` is what that plan misses.
 fn together(by_plan: Check, deleted: &[&Address], presence: Presence) -> Check {
     let Presence { check: found, gone } = presence;
-    let is_said = !gone.is_empty() && gone.iter().all(|address| deleted.contains(&address));
+    let is_reported = !gone.is_empty() && gone.iter().all(|address| deleted.contains(&address));
     match (by_plan.outcome, found.outcome) {
-        (Outcome::Failed, Outcome::Failed) if is_said => by_plan,
+        (Outcome::Failed, Outcome::Failed) if is_reported => by_plan,
         (Outcome::Failed, Outcome::Failed) => {
             Check { text: format!("{}; {}", by_plan.text, found.text), ..by_plan }
         }
@@ -172,9 +172,9 @@ async fn there(session: &Session, state: &State, instance: &str, subject: &str, 
     match gone(session, instance, &names).await {
         Ok(gone) if gone.is_empty() => only(Check::ok(subject, format!("{} are there", names.len()))),
         Ok(gone) => {
-            let shown: Vec<String> =
+            let gone_names: Vec<String> =
                 gone.iter().map(|at| format!("{}/{}", names[*at].kind, names[*at].name)).collect();
-            let text = format!("applied and gone: {}", listed(&shown, NAMED));
+            let text = format!("applied and gone: {}", listed(&gone_names, NAMED));
             let finding = Diagnostic::error(codes::NOT_CONVERGED, text).with_help(HELP_GONE);
             let gone = gone.iter().map(|at| addresses[*at].clone()).collect();
             Presence { check: Check::found(subject, finding), gone }
@@ -215,17 +215,17 @@ fn judge(
     unchanged: &[Address],
 ) -> Check {
     let is_meant = |address: &Address| address.object_kind().is_some_and(|kind| kinds.contains(&kind));
-    let said = |words: &str, is_deleted: bool| {
+    let describe = |label: &str, is_deleted: bool| {
         let names: Vec<String> = differing
             .iter()
             .filter(|address| is_meant(address) && deleted.contains(address) == is_deleted)
             .filter_map(|address| Some(format!("{}/{}", address.object_kind()?, address.name())))
             .collect();
-        (!names.is_empty()).then(|| format!("{words}: {}", listed(&names, NAMED)))
+        (!names.is_empty()).then(|| format!("{label}: {}", listed(&names, NAMED)))
     };
-    let other = said("not as declared", false);
+    let other = describe("not as declared", false);
     let help = if other.is_some() { HELP } else { HELP_GONE };
-    let wrong: Vec<String> = other.into_iter().chain(said("applied and gone", true)).collect();
+    let wrong: Vec<String> = other.into_iter().chain(describe("applied and gone", true)).collect();
     match unchanged.iter().filter(|address| is_meant(address)).count() {
         _ if !wrong.is_empty() => {
             Check::found(subject, Diagnostic::error(codes::NOT_CONVERGED, wrong.join("; ")).with_help(help))
@@ -267,11 +267,11 @@ mod tests {
         let secret = |name: &str| Address::of(&["a", "kube", "shop", "Secret", name]);
         let (app, longer) = (secret("app"), secret("app-mail"));
         let gone = |address: &Address| judge("secrets", &["Secret"], &[address], &[address], &[]);
-        let said = |by_plan: &Address, found: &Address| {
+        let summary = |by_plan: &Address, found: &Address| {
             let presence = Presence { check: gone(found), gone: vec![found.clone()] };
             together(gone(by_plan), &[by_plan], presence).text
         };
-        assert_eq!(said(&app, &app), "applied and gone: Secret/app");
-        assert_eq!(said(&longer, &app), "applied and gone: Secret/app-mail; applied and gone: Secret/app");
+        assert_eq!(summary(&app, &app), "applied and gone: Secret/app");
+        assert_eq!(summary(&longer, &app), "applied and gone: Secret/app-mail; applied and gone: Secret/app");
     }
 }

@@ -139,7 +139,7 @@ impl<'a> Phases<'a> {
         diagnostics.extend(ipv4_only::check(&session.config, instance, desired, observed));
         diagnostics.extend(another_vendor::refuse(instance, desired, observed, state));
         diagnostics.extend(another_vendor::shared(desired, observed, state));
-        diagnostics.extend(another_vendor::unseen(
+        diagnostics.extend(another_vendor::vanished(
             &schemas,
             desired,
             observed,

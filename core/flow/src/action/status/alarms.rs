@@ -85,7 +85,7 @@ fn outdated(status: &Status) -> Option<(Alarm, Active)> {
     let recorded =
         status.instances.iter().filter_map(|(name, found)| Some((name, found.recorded_active.as_ref()?)));
     let record_of = |answer: &'_ Answer| match answer {
-        Answer::Said { record, .. } => record.clone(),
+        Answer::Reported { record, .. } => record.clone(),
         _ => None,
     };
     let strangers = status.strangers.iter().filter_map(|(name, answer)| Some((name, record_of(answer)?)));
@@ -99,7 +99,7 @@ fn outdated(status: &Status) -> Option<(Alarm, Active)> {
         .filter(|(name, record)| record.epoch > status.ended_epoch && is_news(name, record))
         .filter(|(_, record)| !status.active.may_run_singletons(&record.active))
         .max_by_key(|(_, record)| record.epoch);
-    let runs = |answer: &Answer| matches!(answer, Answer::Said { running, .. } if !running.is_empty());
+    let runs = |answer: &Answer| matches!(answer, Answer::Reported { running, .. } if !running.is_empty());
     let at_work = || status.strangers.iter().find(|(_, answer)| runs(answer)).map(|(name, _)| name);
     let (instance, active, epoch) = match (newest, at_work()) {
         (Some((name, record)), _) => (name.clone(), record.active, record.epoch),
@@ -119,7 +119,7 @@ fn cluster(
     let instance = || name.to_owned();
     if !found.joined {
         if !found.machines.is_empty() && !building {
-            alarms.push(Alarm::HalfBuilt { instance: instance(), machines: found.machines.len() });
+            alarms.push(Alarm::Incomplete { instance: instance(), machines: found.machines.len() });
         }
         return;
     }
@@ -138,9 +138,9 @@ fn cluster(
     }
     // Where a machine has no node that is known by its addresses, any may be its own.
     let has_node = |machine: &MachineLine| found.nodes.iter().any(|node| is_of(node, machine));
-    let are_told_apart = !found.machines.is_empty() && found.machines.values().all(has_node);
+    let all_have_nodes = !found.machines.is_empty() && found.machines.values().all(has_node);
     for node in &found.nodes {
-        let stranger = are_told_apart && !found.machines.values().any(|machine| is_of(node, machine));
+        let stranger = all_have_nodes && !found.machines.values().any(|machine| is_of(node, machine));
         if !node.ready {
             alarms.push(Alarm::NodeNotReady { instance: instance(), node: node.name.clone(), stranger });
         }

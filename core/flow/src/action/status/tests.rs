@@ -128,9 +128,9 @@ async fn a_standby_at_rest_and_an_instance_that_was_never_built_are_no_alarm() {
     let world = World::default();
     let two = state(active("north"), &["north", "south"]);
     pair(&world, 1, 0);
-    let mut seen = status(&world, &two, &["north", "south"]).await;
-    seen.instances.insert("west".to_owned(), observe::recorded(&two, "west", 3));
-    assert_eq!(alarms::of(&seen), []);
+    let mut observed = status(&world, &two, &["north", "south"]).await;
+    observed.instances.insert("west".to_owned(), observe::recorded(&two, "west", 3));
+    assert_eq!(alarms::of(&observed), []);
 }
 
 #[tokio::test]
@@ -169,9 +169,9 @@ async fn singletons_are_counted_by_asking_the_clusters() {
     );
     let world = World::default();
     pair(&world, 1, 0);
-    let mut seen = status(&world, &moving, &["north", "south"]).await;
-    seen.unfinished = Some(Unfinished { run: "cutover-1".into(), ending: None, at_work: true });
-    assert_eq!(alarms::of(&seen), []);
+    let mut observed = status(&world, &moving, &["north", "south"]).await;
+    observed.unfinished = Some(Unfinished { run: "cutover-1".into(), ending: None, at_work: true });
+    assert_eq!(alarms::of(&observed), []);
     let nobody = state(Active::Nobody, &["north"]);
     assert_eq!(wrong(&world, &nobody).await, ["singleton-elsewhere north Deployment/worker"]);
 }
@@ -289,9 +289,10 @@ async fn nodes_are_cordoned_not_ready_or_missing() {
     assert_eq!(observe::recorded(&one, "north", 3).expected, 3, "what is configured counts too");
     let mut machines_only = state(active("north"), &["north"]);
     machines_only.resources.retain(|_, record| record.kind == "machine");
-    let seen = InstanceStatus { ..observe::recorded(&machines_only, "north", 1) };
-    let seen = Status { instances: BTreeMap::from([("north".to_owned(), seen)]), ..Status::default() };
-    assert_eq!(summaries(&alarms::of(&seen)), ["half-built north"]);
+    let observed = InstanceStatus { ..observe::recorded(&machines_only, "north", 1) };
+    let observed =
+        Status { instances: BTreeMap::from([("north".to_owned(), observed)]), ..Status::default() };
+    assert_eq!(summaries(&alarms::of(&observed)), ["half-built north"]);
 }
 
 #[tokio::test]
@@ -342,11 +343,11 @@ async fn an_outdated_state_is_the_only_alarm_where_all_else_is_right() {
     let world = World::default();
     let two = state(active("north"), &["north", "south"]);
     pair(&world, 0, 1);
-    let mut seen = status(&world, &two, &["north", "south"]).await;
-    for found in seen.instances.values_mut() {
+    let mut observed = status(&world, &two, &["north", "south"]).await;
+    for found in observed.instances.values_mut() {
         found.recorded_active = Some(EpochRecord { active: "south".to_owned(), epoch: 2 });
     }
-    assert_eq!(summaries(&alarms::of(&seen)), ["state-outdated south"]);
+    assert_eq!(summaries(&alarms::of(&observed)), ["state-outdated south"]);
 }
 
 #[test]
@@ -356,7 +357,7 @@ fn names_have_to_lead_to_the_active_instance() {
         let found = InstanceStatus { joined: false, ..observe::recorded(&two, name, 1) };
         (name.to_owned(), InstanceStatus { machines: found.machines, ..InstanceStatus::default() })
     });
-    let seen = |active: Active, record_type: &str, values: &[&str], recorded: bool| {
+    let alarms_with = |active: Active, record_type: &str, values: &[&str], recorded: bool| {
         let record = RecordLine {
             name: "api.example.com".to_owned(),
             record_type: record_type.to_owned(),
@@ -374,9 +375,9 @@ fn names_have_to_lead_to_the_active_instance() {
         status.instances.values_mut().for_each(|found| found.expected = 0);
         alarms::of(&status)
     };
-    assert_eq!(seen(active("north"), "A", &["192.0.2.1"], true), []);
+    assert_eq!(alarms_with(active("north"), "A", &["192.0.2.1"], true), []);
     assert_eq!(
-        seen(active("north"), "AAAA", &["2001:0db8:0::1"], true),
+        alarms_with(active("north"), "AAAA", &["2001:0db8:0::1"], true),
         [],
         "one address, written otherwise"
     );
@@ -384,18 +385,18 @@ fn names_have_to_lead_to_the_active_instance() {
         [Alarm::NameElsewhere { leads_to, values, .. }] => (leads_to.clone(), values.clone()),
         other => panic!("{other:?}"),
     };
-    let moved = seen(active("north"), "A", &["192.0.2.1", "192.0.2.2"], true);
+    let moved = alarms_with(active("north"), "A", &["192.0.2.1", "192.0.2.2"], true);
     assert_eq!(leads_to(&moved), (Some("south".to_owned()), vec!["192.0.2.2".to_owned()]));
-    let stray = seen(active("north"), "AAAA", &["2001:db8::77"], false);
+    let stray = alarms_with(active("north"), "AAAA", &["2001:db8::77"], false);
     assert_eq!(leads_to(&stray), (None, vec!["2001:db8::77".to_owned()]));
-    assert_eq!(summaries(&seen(active("north"), "A", &[], true)), ["name-gone api.example.com"]);
+    assert_eq!(summaries(&alarms_with(active("north"), "A", &[], true)), ["name-gone api.example.com"]);
     let moving = Active::Moving { from: "north".into(), to: "south".into(), epoch: 2, back: false };
-    assert_eq!(summaries(&seen(moving, "A", &["192.0.2.2"], true)), ["cutover-without-run "]);
+    assert_eq!(summaries(&alarms_with(moving, "A", &["192.0.2.2"], true)), ["cutover-without-run "]);
 }
 
 #[test]
 fn an_unfinished_run_is_an_alarm_unless_somebody_is_at_work_on_it() {
-    let seen = |at_work: bool| Status {
+    let status_with = |at_work: bool| Status {
         unfinished: Some(Unfinished {
             run: "apply-000001".to_owned(),
             ending: (!at_work).then(|| Ending {
@@ -408,8 +409,8 @@ fn an_unfinished_run_is_an_alarm_unless_somebody_is_at_work_on_it() {
         }),
         ..Status::default()
     };
-    assert_eq!(alarms::of(&seen(true)), []);
-    assert_eq!(summaries(&alarms::of(&seen(false))), ["run-unfinished apply-000001"]);
+    assert_eq!(alarms::of(&status_with(true)), []);
+    assert_eq!(summaries(&alarms::of(&status_with(false))), ["run-unfinished apply-000001"]);
     let blind = Names { unknown: Some(for_good()), ..Names::default() };
     assert_eq!(summaries(&alarms::of(&Status { names: blind, ..Status::default() })), ["names-unknown "]);
     let failed = Check::judged(
@@ -428,13 +429,13 @@ fn an_unfinished_run_is_an_alarm_unless_somebody_is_at_work_on_it() {
 
 #[test]
 fn a_certificate_that_nobody_renews_is_an_alarm() {
-    let seen = |is_overdue| {
+    let alarms_with = |is_overdue| {
         let (instance, name) = ("north".to_owned(), "www.shop.example".to_owned());
         let certificate = Certificate { instance, name, left: "9 days".to_owned(), is_overdue };
         summaries(&alarms::of(&Status { certificate: Some(certificate), ..Status::default() }))
     };
-    assert_eq!(seen(false), [""; 0]);
-    assert_eq!(seen(true), ["certificate-ends north www.shop.example"]);
+    assert_eq!(alarms_with(false), [""; 0]);
+    assert_eq!(alarms_with(true), ["certificate-ends north www.shop.example"]);
 }
 
 #[test]

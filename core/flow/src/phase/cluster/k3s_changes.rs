@@ -312,9 +312,12 @@ mod tests {
 
     #[test]
     fn an_upgrade_that_is_not_through_can_be_taken_back() {
-        let half = [("v1.32.0+k3s1", true), ("v1.31.5+k3s1", true), ("v1.31.5+k3s1", true)];
-        assert_eq!(refusal(&half, "v1.31.5+k3s1"), "");
-        assert!(refusal(&half, "v1.33.0+k3s1").contains("skips"), "all of them come to v1.32 first");
+        let partly_upgraded = [("v1.32.0+k3s1", true), ("v1.31.5+k3s1", true), ("v1.31.5+k3s1", true)];
+        assert_eq!(refusal(&partly_upgraded, "v1.31.5+k3s1"), "");
+        assert!(
+            refusal(&partly_upgraded, "v1.33.0+k3s1").contains("skips"),
+            "all of them come to v1.32 first"
+        );
         assert_eq!(refusal(&[("v1.32.0+k3s1", false)], "v1.31.5+k3s1"), "", "it never came up with it");
     }
 

@@ -51,7 +51,7 @@ pub(crate) fn succeed(desired: &mut Desired, observed: &mut Observed, state: &St
     let going: Vec<(&Address, &Record)> = state.resources.iter().filter(goes).collect();
     for (address, wanted) in desired.resources.iter_mut().filter(|(_, one)| one.kind == RECORD_SET) {
         let is_refused =
-            |seen: &Observation| matches!(seen, Observation::Failed(fault) if fault.means_absent());
+            |one: &Observation| matches!(one, Observation::Failed(fault) if fault.means_absent());
         let is_ready = || wanted.dependencies().iter().all(|earlier| state.resources.contains_key(earlier));
         if !observed.resources.get(address).is_some_and(is_refused) || !is_ready() {
             continue;

@@ -14,7 +14,7 @@ use honey_model::{Address, Desired, MACHINE, Observation, Observed, Record, Stat
 pub(crate) fn is_gone(
     instance: &str,
     desired: &Desired,
-    seen: &BTreeMap<Address, Observation>,
+    observations: &BTreeMap<Address, Observation>,
     state: &State,
 ) -> bool {
     let is_server = |(address, record): &(&Address, &Record)| {
@@ -23,7 +23,7 @@ pub(crate) fn is_gone(
     let mut servers = state.resources.iter().filter(is_server).map(|(address, _)| address).peekable();
     let is_lost = |server: &Address| {
         let machine = Address::of(&[instance, MACHINE, server.name()]);
-        desired.resources.contains_key(server) && seen.get(&machine) == Some(&Observation::Absent)
+        desired.resources.contains_key(server) && observations.get(&machine) == Some(&Observation::Absent)
     };
     servers.peek().is_some() && servers.all(is_lost)
 }
@@ -41,9 +41,11 @@ pub(crate) fn recall(instance: &str, desired: &Desired, observed: &mut Observed,
             && !desired.resources.contains_key(*address)
     };
     for (address, _) in state.resources.iter().filter(was_in_it) {
-        let seen = observed.resources.get_mut(address);
-        if let Some(seen) = seen.filter(|seen| matches!(seen, Observation::Failed(_))) {
-            *seen = Observation::Deferred(vec![access.clone()]);
+        let observation = observed.resources.get_mut(address);
+        if let Some(observation) =
+            observation.filter(|observation| matches!(observation, Observation::Failed(_)))
+        {
+            *observation = Observation::Deferred(vec![access.clone()]);
         }
     }
 }
@@ -74,8 +76,9 @@ mod tests {
             let node = format!("node-{}", index + 1);
             let [server, machine] = [SERVER, MACHINE].map(|kind| Address::of(&["north", kind, &node]));
             state.resources.insert(server.clone(), Record::of_found(SERVER, DRIVER, &found(), Vec::new()));
-            let seen = if is_there { Observation::Found(Box::new(found())) } else { Observation::Absent };
-            observed.resources.insert(machine, seen);
+            let observation =
+                if is_there { Observation::Found(Box::new(found())) } else { Observation::Absent };
+            observed.resources.insert(machine, observation);
             if index < wanted {
                 let server = json!({ "address": server, "kind": SERVER, "driver": DRIVER, "desired": {} });
                 desired.add(serde_json::from_value::<Resource>(server).unwrap()).unwrap();

@@ -38,11 +38,12 @@ mod tests {
     #[test]
     fn an_address_is_not_moved_from_a_machine_that_keeps_it() {
         let machine = |name: &str| Address::of(&["north", "machine", name]);
-        let seat = Field { exclusive: true, ..Field::default() };
-        let schema = KindSchema { fields: [("seat".to_owned(), seat)].into(), ..KindSchema::default() };
+        let exclusive_field = Field { exclusive: true, ..Field::default() };
+        let schema =
+            KindSchema { fields: [("seat".to_owned(), exclusive_field)].into(), ..KindSchema::default() };
         let mut state = State::empty("shop");
-        for (name, seat) in [("node-1", "7"), ("node-2", "8")] {
-            let found = Found::new(name, json!({ "seat": seat, "size": "s" }), json!({}), Ownership::Ours);
+        for (name, value) in [("node-1", "7"), ("node-2", "8")] {
+            let found = Found::new(name, json!({ "seat": value, "size": "s" }), json!({}), Ownership::Ours);
             let record = Record::of_found("machine", "metal", &found, Vec::new());
             state.resources.insert(machine(name), record);
         }

@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn the_api_is_not_closed_to_honey_itself() {
-        let seen = |client: &str, api: ApiAccess, open_to: Option<&str>, is_silent: bool| {
+        let findings_for = |client: &str, api: ApiAccess, open_to: Option<&str>, is_silent: bool| {
             let mut facts =
                 Facts { ssh_client: client.into(), ssh_address: "192.0.2.7".into(), ..Facts::default() };
             facts.firewall.active = open_to.is_some();
@@ -166,7 +166,7 @@ mod tests {
             let wanted = Firewall { api, api_from: vec!["203.0.113.0/24".to_owned()], ..Firewall::default() };
             without_api(&[("node-1", facts)], &wanted, is_silent).map(|finding| finding.path)
         };
-        let refused = |client: &str, api, open_to| seen(client, api, open_to, false);
+        let refused = |client: &str, api, open_to| findings_for(client, api, open_to, false);
         let (direct, shut) = (ApiAccess::Direct, Some("cluster.firewall.api-from".to_owned()));
         for open_to in [None, Some("any"), Some("198.51.100.0/24")] {
             assert_eq!(refused("198.51.100.9", direct, open_to), shut, "{open_to:?}");
@@ -176,7 +176,7 @@ mod tests {
         assert_eq!(refused("2001:db8::7", direct, None), None, "the API is asked over IPv4");
         let other = Some("203.0.113.0/24");
         assert_eq!(refused("198.51.100.9", direct, other), None, "ssh alone goes through a jump host");
-        assert_eq!(seen("198.51.100.9", direct, other, true), shut, "it is closed already");
+        assert_eq!(findings_for("198.51.100.9", direct, other, true), shut, "it is closed already");
         let ipv4 = Firewall { api_from: vec!["0.0.0.0/0".to_owned()], ..Firewall::default() };
         let facts = Facts { ssh_client: "2001:db8::7".into(), ..Facts::default() };
         assert!(without_api(&[("node-1", facts)], &ipv4, true).is_none(), "it is silent for another reason");

@@ -29,9 +29,9 @@ pub(crate) async fn held(
     state: &State,
 ) {
     let mut leaving: Vec<&mut Found> = Vec::new();
-    for (address, seen) in &mut observed.resources {
+    for (address, observation) in &mut observed.resources {
         let is_node = state.resources.get(address).is_some_and(|record| is_k3s(&record.kind));
-        if let Observation::Found(found) = seen
+        if let Observation::Found(found) = observation
             && is_node
             && address.scope() == instance
             && !desired.resources.contains_key(address)

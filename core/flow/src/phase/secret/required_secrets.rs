@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::{FlowError, Session};
 
 /// Places that are named; more say no more.
-const SHOWN: usize = 3;
+const MAX_LISTED: usize = 3;
 
 /// Where a secret is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -142,7 +142,7 @@ async fn wrong(session: &Session, name: &str, uses: &[Use]) -> Vec<Diagnostic> {
 fn places(uses: &[Use]) -> String {
     let mut places: Vec<String> = uses.iter().map(|place| format!("`{}`", place.at)).collect();
     places.dedup();
-    listed(&places, SHOWN)
+    listed(&places, MAX_LISTED)
 }
 
 /// Adds what an instance uses.

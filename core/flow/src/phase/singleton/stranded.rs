@@ -124,7 +124,7 @@ async fn keep_forgetting(
     instance: &str,
     workload: &ObjectName,
 ) -> Infallible {
-    let mut told = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     loop {
         tokio::time::sleep(PATIENCE).await;
         // What nobody can tell now is asked again. A request to stop ends the wait itself.
@@ -133,7 +133,7 @@ async fn keep_forgetting(
             continue;
         };
         let message = FlowError::Fault(fault).with_next_step();
-        if told.insert(message.clone()) {
+        if reported.insert(message.clone()) {
             session.progress.report(Event::Notice { message });
         }
     }
@@ -175,7 +175,7 @@ mod tests {
         };
         forgetting(&session, &north, "north", &worker, end).await.unwrap();
         let notices = notices.lock().unwrap().clone();
-        let [told] = notices.as_slice() else { panic!("{notices:?}") };
-        assert!(told.contains("which was deleted") && told.contains("honey.dev/ended=true"), "{told}");
+        let [notice] = notices.as_slice() else { panic!("{notices:?}") };
+        assert!(notice.contains("which was deleted") && notice.contains("honey.dev/ended=true"), "{notice}");
     }
 }

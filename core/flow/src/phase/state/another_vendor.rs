@@ -70,7 +70,7 @@ pub(crate) fn shared(desired: &Desired, observed: &Observed, state: &State) -> V
 /// A warning for each shared thing with data that was made before and that its vendor shows no more: it is made again, and empty.
 /// A token of another account shows the same. An error where it is protected, but for those in `gone`: of these the operator says
 /// that nobody has them any more.
-pub(crate) fn unseen(
+pub(crate) fn vanished(
     schemas: Schemas<'_>,
     desired: &Desired,
     observed: &Observed,
@@ -152,8 +152,9 @@ mod tests {
         let (mut desired, mut observed, mut state) =
             (Desired::default(), Observed::default(), State::empty("l"));
         desired.add(resource(&address, "machine", plugin, json!({}), "")).unwrap();
-        let seen = at.map_or(Observation::Absent, |at| Observation::Found(Box::new(machine("vps-1", at))));
-        observed.resources.insert(address.clone(), seen);
+        let observation =
+            at.map_or(Observation::Absent, |at| Observation::Found(Box::new(machine("vps-1", at))));
+        observed.resources.insert(address.clone(), observation);
         let record = Record::of_found("machine", "old", &machine("42", "192.0.2.1"), Vec::new());
         state.resources.insert(address, record);
         let found = super::refuse("a", &desired, &observed, &state)?;
@@ -200,15 +201,19 @@ mod tests {
             super::shared(&desired, &observed, &state).is_empty(),
             "somebody deleted them: they are made again"
         );
-        let unseen = |holds_data: bool, state: &State, gone: &[Address]| {
+        let severities = |holds_data: bool, state: &State, gone: &[Address]| {
             let schema = KindSchema { holds_data, ..KindSchema::default() };
-            let findings = super::unseen(&|_, _| Some(&schema), &desired, &observed, state, gone);
+            let findings = super::vanished(&|_, _| Some(&schema), &desired, &observed, state, gone);
             findings.iter().map(|one| one.severity).collect::<Vec<_>>()
         };
-        assert_eq!(unseen(true, &state, &[]), [Severity::Warning], "or the token sees them no more");
-        assert!(unseen(false, &state, &[]).is_empty());
+        assert_eq!(severities(true, &state, &[]), [Severity::Warning], "or the token sees them no more");
+        assert!(severities(false, &state, &[]).is_empty());
         state.resources.get_mut(&database).unwrap().protect = true;
-        assert_eq!(unseen(true, &state, &[]), [Severity::Error], "nothing protected is made anew unasked");
-        assert_eq!(unseen(true, &state, &[database]), [Severity::Warning], "it is gone for good");
+        assert_eq!(
+            severities(true, &state, &[]),
+            [Severity::Error],
+            "nothing protected is made anew unasked"
+        );
+        assert_eq!(severities(true, &state, &[database]), [Severity::Warning], "it is gone for good");
     }
 }

@@ -11,7 +11,7 @@ use super::{RunRecord, plain};
 use crate::{Role, Theme};
 
 /// Running operations shown at once; a terminal has few lines.
-const SHOWN: usize = 10;
+const MAX_BARS: usize = 10;
 /// Above this, finished operations move the bar only: printing each would cost more than doing it.
 const CHATTY: usize = 300;
 
@@ -90,7 +90,7 @@ impl Live {
 
     fn start(&mut self, address: &Address, action: &str) {
         let bars = self.running.values().filter(|running| running.bar.is_some()).count();
-        let bar = (bars < SHOWN).then(|| {
+        let bar = (bars < MAX_BARS).then(|| {
             let bar = ProgressBar::new_spinner().with_style(style("  {spinner} {msg} {elapsed}"));
             let bar = self.bars.add(bar.with_message(self.fit(&format!("{address}: {action}"))));
             bar.enable_steady_tick(Duration::from_millis(120));

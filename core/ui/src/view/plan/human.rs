@@ -55,7 +55,7 @@ pub fn human(plan: &Plan, estimate: &Estimate, detail: Detail, theme: &Theme) ->
         order.sort_by_key(|operation| operation.wave);
         folded = operations(&mut text, &order, &room, theme, true);
         let _ = writeln!(text, "\n{}", painted_summary(plan, theme));
-        unseen(&mut text, plan);
+        count_unobserved(&mut text, plan);
         of_nodes(&mut text, plan);
     }
     if detail.unchanged {
@@ -165,7 +165,7 @@ fn nothing(plan: &Plan) -> String {
 }
 
 /// What could not be compared, counted once.
-fn unseen(text: &mut String, plan: &Plan) {
+fn count_unobserved(text: &mut String, plan: &Plan) {
     let count = plan.operations.iter().filter(|operation| operation.is_unobserved()).count();
     let _ = match count {
         0 => Ok(()),
@@ -232,8 +232,8 @@ impl View<'_> {
     fn one(&self, text: &mut String, operation: &Operation) {
         let loses = destroys(operation);
         let address = operation.address.as_str();
-        let shown = if loses { self.theme.paint(Role::Remove, address) } else { address.to_owned() };
-        let mut head = self.head(operation.action, &shown);
+        let painted = if loses { self.theme.paint(Role::Remove, address) } else { address.to_owned() };
+        let mut head = self.head(operation.action, &painted);
         let mut taken = INDENT.len() + address.chars().count();
         if operation.driver != HONEY {
             let driver = format!("({})", visible(&operation.driver, 60));

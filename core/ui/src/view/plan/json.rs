@@ -25,9 +25,9 @@ pub struct Document<'a> {
     instance: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     machine: Option<&'a Choice>,
-    /// What it took to look.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub looked_up_with: Option<Value>,
+    /// The calls to vendors that planning took.
+    #[serde(rename = "looked_up_with", skip_serializing_if = "Option::is_none")]
+    pub lookup_cost: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     only: Option<&'a Only>,
     #[serde(serialize_with = "operations")]
@@ -55,7 +55,7 @@ pub fn document<'a>(plan: &'a Plan, estimate: &'a Estimate) -> Document<'a> {
         honey: &plan.honey,
         instance: &plan.instance,
         machine: plan.machine.as_ref(),
-        looked_up_with: None,
+        lookup_cost: None,
         only: plan.only.as_ref(),
         operations: &plan.operations,
         purpose: plan.purpose,

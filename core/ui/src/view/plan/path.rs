@@ -46,15 +46,15 @@ pub(super) fn plain(path: &[Segment]) -> String {
 
 /// A name that holds a dot itself stands in brackets.
 fn named(text: &mut String, name: &str) {
-    let shown = visible(name, 200);
+    let escaped = visible(name, 200);
     let plain = !name.is_empty() && !name.contains(['.', '[', ']', ' ']);
     match (plain, text.is_empty()) {
-        (true, true) => text.push_str(&shown),
+        (true, true) => text.push_str(&escaped),
         (true, false) => {
             text.push('.');
-            text.push_str(&shown);
+            text.push_str(&escaped);
         }
-        (false, _) => text.push_str(&format!("[{shown}]")),
+        (false, _) => text.push_str(&format!("[{escaped}]")),
     }
 }
 
@@ -137,7 +137,7 @@ mod tests {
         text.split('/').map(segment).collect()
     }
 
-    fn shown(texts: &[&str], kind: &str) -> Vec<String> {
+    fn render_paths(texts: &[&str], kind: &str) -> Vec<String> {
         let paths: Vec<Vec<Segment>> = texts.iter().map(|text| path(text)).collect();
         displayed(&paths.iter().map(Vec::as_slice).collect::<Vec<_>>(), Some(kind))
     }
@@ -166,15 +166,15 @@ mod tests {
             "data[a.conf]",
             "job.image",
         ];
-        assert_eq!(shown(&paths, "Deployment"), expected);
-        assert_eq!(shown(&["object/spec/containers/#api/image"], "Pod"), ["api.image"]);
+        assert_eq!(render_paths(&paths, "Deployment"), expected);
+        assert_eq!(render_paths(&["object/spec/containers/#api/image"], "Pod"), ["api.image"]);
     }
 
     #[test]
     fn two_paths_never_read_the_same() {
         let paths = ["object/spec/template/spec/containers/#a/image", "object/a/image"];
-        assert_eq!(shown(&paths, "Odd"), ["spec.template.spec.containers.a.image", "a.image"]);
+        assert_eq!(render_paths(&paths, "Odd"), ["spec.template.spec.containers.a.image", "a.image"]);
         let paths = ["object/spec/template/spec/containers/#volumes/image"];
-        assert_eq!(shown(&paths, "Deployment"), ["containers.volumes.image"]);
+        assert_eq!(render_paths(&paths, "Deployment"), ["containers.volumes.image"]);
     }
 }

@@ -77,7 +77,7 @@ pub(super) fn text(value: &Value) -> String {
 
 /// A text without quotes where it can be nothing else.
 fn bare(text: &str) -> String {
-    let shown = visible(text, usize::MAX);
+    let escaped = visible(text, usize::MAX);
     let other = serde_json::from_str::<Value>(text).is_ok() && text != MASK;
     let open = text.is_empty()
         || text.trim() != text
@@ -86,7 +86,7 @@ fn bare(text: &str) -> String {
         || text.contains(['\n', '\t']);
     match other || open {
         true => visible(&Value::from(text).to_string(), usize::MAX),
-        false => shown,
+        false => escaped,
     }
 }
 
@@ -136,8 +136,8 @@ pub(super) fn image_pair(before: &str, after: &str) -> Option<(String, String)> 
     let keeps_tag = tag != new_tag || digest.is_none() || new_digest.is_none();
     let join = |tag: Option<&str>, digest: Option<&str>| {
         let tag = tag.filter(|_| keeps_tag).map(|tag| format!(":{}", visible(tag, 130))).unwrap_or_default();
-        let shown = format!("{tag}{}", digest.map(digits).unwrap_or_default());
-        if shown.is_empty() { "(no tag)".to_owned() } else { visible(&shown, 300) }
+        let reference = format!("{tag}{}", digest.map(digits).unwrap_or_default());
+        if reference.is_empty() { "(no tag)".to_owned() } else { visible(&reference, 300) }
     };
     let (before, after) = (join(tag, digest), join(new_tag, new_digest));
     (before != after).then_some((before, after))
@@ -175,8 +175,8 @@ mod tests {
     #[test]
     fn texts_are_quoted_only_where_they_could_be_something_else() {
         assert_eq!(text(&json!("info")), "info");
-        for (value, shown) in [(json!("1"), "\"1\""), (json!(1), "1"), (json!("true"), "\"true\"")] {
-            assert_eq!(text(&value), shown);
+        for (value, expected) in [(json!("1"), "\"1\""), (json!(1), "1"), (json!("true"), "\"true\"")] {
+            assert_eq!(text(&value), expected);
         }
         assert_eq!(text(&json!("")), "\"\"");
         assert_eq!(text(&json!("\u{1b}[31m")), "\\u{1b}[31m");

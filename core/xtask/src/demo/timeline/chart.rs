@@ -115,10 +115,10 @@ pub(super) fn chart(story: &Timeline, title: &str, from: u64, to: u64) -> String
     let clusters = story.clusters();
     let class =
         |cluster: &str| format!("c{}", clusters.iter().position(|one| *one == cluster).unwrap_or(0) % 4);
-    let seen = |gaps: Vec<(u64, u64)>| -> Vec<(u64, u64)> {
+    let in_range = |gaps: Vec<(u64, u64)>| -> Vec<(u64, u64)> {
         gaps.into_iter().filter(|(begin, end)| *end > from && *begin < to).collect()
     };
-    let (gaps, overlaps) = (seen(story.gaps()), seen(story.overlaps()));
+    let (gaps, overlaps) = (in_range(story.gaps()), in_range(story.overlaps()));
     let longest = gaps.iter().map(|(begin, end)| end - begin).max().unwrap_or(0);
     let (finding, tone) = match (overlaps.as_slice(), gaps.as_slice()) {
         ([], []) => (String::new(), ""),

@@ -48,7 +48,7 @@ fn main() -> Result<(), String> {
     // Each stack has all objects of the one before: an apply only makes some.
     let small = bench.stack(SMALL, MANY);
     let small_distant = bench.distant(cluster.server(1), SMALL, FEW);
-    let half = bench.half();
+    let half_stack = bench.half_stack();
     let large = bench.stack(LARGE, FEW);
     let large_distant = bench.distant(cluster.server(1), LARGE, 1);
     let redeploy = bench.redeploy();
@@ -58,7 +58,7 @@ fn main() -> Result<(), String> {
         "{}",
         json!({
             "small": small,
-            "half": half,
+            "half": half_stack,
             "large": large,
             "distant": { "small": small_distant, "large": large_distant },
             "redeploy": redeploy,
@@ -149,7 +149,7 @@ impl Bench<'_> {
     }
 
     /// Median seconds of half of the larger stack, by honey and by bare requests: beside the whole one they show how time grows.
-    fn half(&self) -> Value {
+    fn half_stack(&self) -> Value {
         write(self.operator, LARGE / 2);
         let (mut honey, mut bare) = (Vec::new(), Vec::new());
         for _ in 0..FEW {

@@ -70,7 +70,7 @@ fn an_image_that_is_not_there_is_known_in_the_plan() {
 fn an_image_that_no_such_server_can_have_is_known_in_the_plan() {
     let image = |architecture: &str, disk: u64| json!({"image": {"id": 4711, "name": null, "architecture": architecture, "disk_size": disk}});
     let gone = json!({"error": {"code": "not_found", "message": "image not found", "details": null}});
-    for (status, answer, words) in [
+    for (status, answer, expected) in [
         (200, image("x86", 80), None),
         (404, gone, Some("there is no image 4711")),
         (200, image("arm", 80), Some("made for arm")),
@@ -84,11 +84,11 @@ fn an_image_that_no_such_server_can_have_is_known_in_the_plan() {
         nothing_there(&host);
         host.expect("GET", "/server_types?page=1&per_page=50").reply(200, json!({"server_types": [sold]}));
         host.expect("GET", "/images/4711").reply(status, answer);
-        let seen = testing::read::<Hetzner>(&host, "machine", None, Some(wanted));
-        match (seen, words) {
+        let observed = testing::read::<Hetzner>(&host, "machine", None, Some(wanted));
+        match (observed, expected) {
             (Ok(None), None) => {}
-            (Err(fault), Some(words)) => assert!(fault.message.contains(words), "{}", fault.message),
-            (seen, _) => panic!("{seen:?}"),
+            (Err(fault), Some(expected)) => assert!(fault.message.contains(expected), "{}", fault.message),
+            (observed, _) => panic!("{observed:?}"),
         }
     }
 }
@@ -106,10 +106,12 @@ fn a_size_is_gone_only_where_its_sale_has_ended() {
     assert_eq!(fault.code, "hetzner::no-capacity");
     let host = self::host();
     wanted["region"].take();
-    let mut half = size("cpx22", 4.0, &[("nbg1", false), ("ash", true)], Some("2023-01-01T00:00:00Z"));
-    half["locations"][1]["deprecation"].take();
+    let mut partly_deprecated =
+        size("cpx22", 4.0, &[("nbg1", false), ("ash", true)], Some("2023-01-01T00:00:00Z"));
+    partly_deprecated["locations"][1]["deprecation"].take();
     nothing_there(&host);
-    host.expect("GET", "/server_types?page=1&per_page=50").reply(200, json!({"server_types": [half]}));
+    host.expect("GET", "/server_types?page=1&per_page=50")
+        .reply(200, json!({"server_types": [partly_deprecated]}));
     expect_image(&host);
     testing::read::<Hetzner>(&host, "machine", None, Some(wanted)).expect("ash has it");
     assert!(!host.logged().iter().any(|line| line.contains("sells")), "{:?}", host.logged());
@@ -176,8 +178,8 @@ fn what_no_server_there_can_have_is_known_before_one_goes() {
         wanted[field] = json!("61");
         expect_first_observation(&host);
         host.expect("GET", path).reply(200, there);
-        let seen = testing::read::<Hetzner>(&host, "machine", None, Some(wanted.clone()));
-        assert_eq!(seen.err().map(|fault| fault.code).unwrap_or_default(), code, "{field}");
+        let observed = testing::read::<Hetzner>(&host, "machine", None, Some(wanted.clone()));
+        assert_eq!(observed.err().map(|fault| fault.code).unwrap_or_default(), code, "{field}");
         if !code.is_empty() {
             let refused =
                 testing::apply::<Hetzner>(&host, "machine", "replace", Some("42"), Some(wanted), None);
@@ -199,8 +201,8 @@ fn an_address_that_somebody_elses_server_has_is_not_to_be_had() {
         let address = json!({"id": 61, "type": "ipv4", "location": {"name": "nbg1"}, "assignee_id": 42});
         host.expect("GET", "/primary_ips/61").reply(200, json!({"primary_ip": address}));
         host.expect("GET", "/servers/42").reply(200, json!({"server": holder}));
-        let seen = testing::read::<Hetzner>(&host, "machine", None, Some(wanted));
-        assert_eq!(seen.is_ok(), is_free, "{owner}");
+        let observed = testing::read::<Hetzner>(&host, "machine", None, Some(wanted));
+        assert_eq!(observed.is_ok(), is_free, "{owner}");
     }
 }
 
