@@ -404,7 +404,7 @@ impl World {
                 Endpoint::simulated(vendor.clone(), name, kill_points)
             }
             None => {
-                let rest = Rest::new(setup.vendor.clone(), admitted(setup, &secrets));
+                let rest = Rest::new(setup.vendor.clone(), setup.admitted(&secrets));
                 let served = Endpoint::rest(rest, kill_points).await;
                 served.map_err(|error| wrong(format!("no port on loopback: {error}")))?
             }
@@ -417,7 +417,7 @@ impl World {
     }
 
     fn admitted(&self, setup: &Setup, artifact: &Artifact) -> Option<String> {
-        admitted(setup, &self.secrets(setup, artifact))
+        setup.admitted(&self.secrets(setup, artifact))
     }
 }
 
@@ -438,15 +438,6 @@ fn values(
 /// The secrets that the plugin has.
 fn given<'a>(setup: &'a Setup, artifact: &'a Artifact) -> impl Iterator<Item = &'a String> {
     artifact.manifest.secrets.keys().filter(|name| !setup.without.contains(name))
-}
-
-/// The header's value that lets in.
-fn admitted(setup: &Setup, secrets: &BTreeMap<String, String>) -> Option<String> {
-    let authorization = setup.vendor.authorization.as_ref()?;
-    match fill(&json!(authorization.value), &json!({ "secret": secrets })) {
-        Value::String(text) => Some(text),
-        _ => None,
-    }
 }
 
 /// Host facts as conformance.toml tells them.

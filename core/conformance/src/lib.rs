@@ -4,7 +4,7 @@
 //! | File | What it does |
 //! |---|---|
 //! | `setup` | conformance.toml, which the plugin's author writes |
-//! | `rest`, `collection`, `route`, `template` | a stand-in vendor by description |
+//! | `rest`, `collection`, `route`, `machines`, `template` | a stand-in vendor by description |
 //! | `simulator` | vendors simulated by a program, which the caller hands over |
 //! | `endpoint`, `fault` | the vendor as the plugin meets it: served, with faults and a call log |
 //! | `kill_points`, `plugin_ports` | the plugin's ports, and being killed at each of them |
@@ -23,6 +23,7 @@ mod endpoint;
 mod fault;
 mod harness;
 mod kill_points;
+mod machines;
 mod plugin_ports;
 mod report;
 mod rest;
@@ -34,6 +35,7 @@ mod template;
 
 pub use check::Check;
 pub use report::{Failure, Report, Row, Verdict};
+pub use rest::{Addresses, Rest, StoredObject};
 pub use run::{StandIn, Subject, run, serve};
 pub use setup::{FILE, Setup, SetupError};
 pub use simulator::{SimulatedVendor, Simulator};

@@ -3,6 +3,7 @@
 
 use std::{
     collections::BTreeMap,
+    net::Ipv4Addr,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
@@ -12,8 +13,9 @@ use serde_json::{Value, json};
 
 use crate::{
     collection::{Collection, Ids, Next},
+    machines::EXAMPLE_ADDRESS,
     route::Route,
-    setup::Vendor,
+    setup::{Setup, Vendor},
     template::{fill, lay},
 };
 
@@ -35,7 +37,29 @@ struct Object {
     id: String,
     value: Value,
     reads_left: u32,
+    /// Of a machine.
+    address: Option<Ipv4Addr>,
+    /// Whether it gets the fields of `later` no more.
+    is_settled: bool,
 }
+
+/// An object that a stand-in holds.
+#[derive(Clone, Debug)]
+pub struct StoredObject {
+    /// The name of its collection.
+    pub collection: String,
+    /// Unique over all collections.
+    pub id: String,
+    /// Its fields, as a read returns them.
+    pub value: Value,
+    /// Its address, if it is a machine.
+    pub address: Option<Ipv4Addr>,
+    /// Whether it is a machine that is switched off.
+    pub is_off: bool,
+}
+
+/// Gives the address of each new machine, or the reason why there is none.
+pub type Addresses = Box<dyn Fn() -> std::io::Result<Ipv4Addr> + Send + Sync>;
 
 #[derive(Default)]
 struct State {
@@ -44,17 +68,41 @@ struct State {
     secrets: Vec<String>,
 }
 
-/// The vendor.
-pub(crate) struct Rest {
+/// The vendor that a conformance.toml describes. It answers as an [`Upstream`], and listens nowhere by itself.
+pub struct Rest {
     vendor: Vendor,
     /// The header's value that lets in.
     admitted: Option<String>,
+    addresses: Addresses,
     state: Mutex<State>,
 }
 
 impl Rest {
     pub(crate) fn new(vendor: Vendor, admitted: Option<String>) -> Self {
-        Self { vendor, admitted, state: Mutex::default() }
+        Self { vendor, admitted, addresses: Box::new(|| Ok(EXAMPLE_ADDRESS)), state: Mutex::default() }
+    }
+
+    /// An empty one that lets in whoever has these secrets, by the plugin's names, and whose machines get these
+    /// addresses.
+    pub fn with_addresses(setup: &Setup, secrets: &BTreeMap<String, String>, addresses: Addresses) -> Self {
+        Self { addresses, ..Self::new(setup.vendor.clone(), setup.admitted(secrets)) }
+    }
+
+    /// All that it holds now. This counts as no read of an object.
+    pub fn objects(&self) -> Vec<StoredObject> {
+        let machines = self.vendor.machines.as_ref();
+        let mut stored = Vec::new();
+        for (collection, all) in &self.state().objects {
+            stored.extend(all.iter().map(|object| StoredObject {
+                collection: collection.clone(),
+                id: object.id.clone(),
+                value: object.value.clone(),
+                address: object.address,
+                is_off: object.address.is_some()
+                    && machines.is_some_and(|machines| machines.is_off(&object.value)),
+            }));
+        }
+        stored
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -184,11 +232,16 @@ impl Rest {
                 return refuse(collection.taken, format!("{field} is already in use"));
             }
         }
+        let is_machine = self.vendor.machines.as_ref().is_some_and(|machines| machines.collection == name);
+        let address = match is_machine.then(|| (self.addresses)()).transpose() {
+            Ok(address) => address,
+            Err(error) => return refuse(422, error.to_string()),
+        };
         state.serial += 1;
         let id = new_id(collection.ids, state.serial);
         let secret = format!("canary-of-the-vendor-{id}");
         let mut value = if asked.body.is_object() { asked.body.clone() } else { json!({}) };
-        let scope = json!({ "body": asked.body, "id": id, "secret": secret, "origin": asked.request.origin, "serial": state.serial });
+        let scope = json!({ "body": asked.body, "id": id, "address": address, "secret": secret, "origin": asked.request.origin, "serial": state.serial });
         if collection.new.to_string().contains("${secret}") {
             state.secrets.push(secret);
         }
@@ -204,7 +257,7 @@ impl Rest {
         if let Value::Object(fields) = &mut response {
             fields.retain(|field, _| !collection.hidden.contains(field));
         }
-        let object = Object { id, value, reads_left: collection.after };
+        let object = Object { id, value, reads_left: collection.after, address, is_settled: false };
         state.objects.entry(name.to_owned()).or_default().push(object);
         let mut body = wrap(collection.one.as_ref(), response);
         lay_filled(&mut body, &collection.beside, &scope);
@@ -321,9 +374,11 @@ fn lay_filled(base: &mut Value, template: &Value, scope: &Value) {
 fn ripen(object: &mut Object, collection: &Collection) {
     if object.reads_left > 0 {
         object.reads_left -= 1;
-    } else if !collection.later.is_null() {
-        let scope = json!({ "object": object.value, "id": object.id });
+    } else if !collection.later.is_null() && !object.is_settled {
+        let scope = json!({ "object": object.value, "id": object.id, "address": object.address });
         lay_filled(&mut object.value, &collection.later, &scope);
+        // A machine that is switched off must not run again because it is read.
+        object.is_settled = object.address.is_some();
     }
 }
 

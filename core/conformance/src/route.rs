@@ -75,7 +75,7 @@ impl Route {
 }
 
 /// Whether a value has everything that `part` has.
-fn holds(value: &Value, part: &Value) -> bool {
+pub(crate) fn holds(value: &Value, part: &Value) -> bool {
     match part {
         Value::Null => true,
         Value::Object(fields) => {

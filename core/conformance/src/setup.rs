@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, path::Path};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::{collection::Collection, route::Route};
+use crate::{collection::Collection, machines::Machines, route::Route};
 
 /// The name of the file, in a plugin's folder, that holds its [`Setup`].
 pub const FILE: &str = "conformance.toml";
@@ -60,6 +60,8 @@ pub struct Vendor {
     pub error: Refusal,
     /// Collections of objects, by name.
     pub collections: BTreeMap<String, Collection>,
+    /// Which of them are machines: in `honey lab` these become hosts.
+    pub machines: Option<Machines>,
     /// Everything that is not create, list, get, update or delete.
     #[serde(rename = "route")]
     pub routes: Vec<Route>,
@@ -153,8 +155,8 @@ impl Setup {
     /// Reads and checks the text of a `conformance.toml`.
     ///
     /// # Errors
-    /// When the text is no such TOML, a kind has two examples, or it names a check or collection that
-    /// is not there.
+    /// When the text is no such TOML, a kind has two examples, it names a check or collection that
+    /// is not there, or its machines have no address.
     pub fn parse(text: &str) -> Result<Self, SetupError> {
         let setup: Self = toml::from_str(text)
             .map_err(|error| SetupError::Wrong(error.to_string().trim_end().to_owned()))?;
@@ -169,7 +171,19 @@ impl Setup {
         for route in &setup.vendor.routes {
             route.check(&setup.vendor.collections).map_err(SetupError::Wrong)?;
         }
+        if let Some(machines) = &setup.vendor.machines {
+            machines.check(&setup.vendor.collections).map_err(SetupError::Wrong)?;
+        }
         Ok(setup)
+    }
+
+    /// The header's value that lets in whoever has these secrets.
+    pub(crate) fn admitted(&self, secrets: &BTreeMap<String, String>) -> Option<String> {
+        let authorization = self.vendor.authorization.as_ref()?;
+        match crate::template::fill(&json!(authorization.value), &json!({ "secret": secrets })) {
+            Value::String(text) => Some(text),
+            _ => None,
+        }
     }
 
     /// The example of a kind.

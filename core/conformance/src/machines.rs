@@ -1,0 +1,65 @@
+//! Which objects of a stand-in vendor are machines, as conformance.toml says it.
+
+use std::{collections::BTreeMap, net::Ipv4Addr};
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::{collection::Collection, route::holds};
+
+/// The address of every machine where nothing runs at it: one that is reserved for examples.
+pub(crate) const EXAMPLE_ADDRESS: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
+
+/// The objects that are machines.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Machines {
+    /// Their collection. In its `new` and `later`, `${address}` is a machine's public address.
+    pub collection: String,
+    /// The fields of one that is switched off; none where the plugin switches nothing.
+    #[serde(default)]
+    pub off: Value,
+}
+
+impl Machines {
+    pub(crate) fn check(&self, collections: &BTreeMap<String, Collection>) -> Result<(), String> {
+        let name = &self.collection;
+        let collection =
+            collections.get(name).ok_or_else(|| format!("[vendor.machines]: no collection `{name}`"))?;
+        let has_address = |fields: &Value| fields.to_string().contains("${address}");
+        if has_address(&collection.new) || has_address(&collection.later) {
+            Ok(())
+        } else {
+            Err(format!("[vendor.machines]: the collection `{name}` has no ${{address}} in `new` or `later`"))
+        }
+    }
+
+    pub(crate) fn is_off(&self, machine: &Value) -> bool {
+        !self.off.is_null() && holds(machine, &self.off)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Setup;
+
+    const SETUP: &str = r#"
+        [vendor.machines]
+        collection = "boxes"
+        [vendor.collections.boxes]
+        path = "/boxes"
+        later = { ip = "${address}" }
+    "#;
+
+    #[test]
+    fn machines_are_a_collection_with_a_place_for_the_address() {
+        Setup::parse(SETUP).unwrap();
+        for (from, to, why) in [
+            ("\"boxes\"", "\"other\"", "no collection `other`"),
+            ("${address}", "192.0.2.1", "has no ${address}"),
+        ] {
+            let error = Setup::parse(&SETUP.replace(from, to)).unwrap_err().to_string();
+            assert!(error.contains(why), "{error}");
+        }
+    }
+}
