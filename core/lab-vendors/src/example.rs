@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use honey_lab::Lab;
 
-use crate::{cloudflare, ovh};
+use crate::{cloudflare, folder::ProviderFolder, ovh};
 
 /// All but the tables of plugins and secrets.
 const EXAMPLE: &str = include_str!("honey.toml");
@@ -25,10 +25,19 @@ admin-password = { generate = 32 }
 /// The honey.toml of an example cluster and its stack on a lab that has [`crate::all`] vendors, for
 /// [`Lab::write_files`].
 pub fn configuration(lab: &Lab) -> String {
+    configuration_with(lab, &[])
+}
+
+/// The same for a lab that also has the vendors of these providers, with an instance of each.
+pub fn configuration_with(lab: &Lab, providers: &[ProviderFolder]) -> String {
     let machines = ovh::SERVICES.map(|service| format!("{{ service = \"{service}\" }}"));
     let mut text = EXAMPLE.replace("@ZONE@", cloudflare::ZONE).replace("@MACHINES@", &machines.join(", "));
     for (vendor, access) in lab.plugins() {
         let (plugin, origin) = (access.plugin, lab.endpoint(vendor));
+        if let Some(provider) = providers.iter().find(|provider| provider.name() == *vendor) {
+            let _ = write!(text, "\n{}", provider.tables(&origin));
+            continue;
+        }
         let endpoint = format!("{origin}{}", access.base);
         let secrets = access.secrets.iter().map(|name| format!("{name} = \"{vendor}-{name}\""));
         let secrets = secrets.collect::<Vec<_>>().join(", ");

@@ -1,14 +1,17 @@
 //! The simulated vendors of the plugins that come with honey: the one list of them for whoever starts a lab.
 //!
 //! Each lies in the folder `lab` of its plugin. [`configuration`] is an example that uses them all, and
-//! [`simulator`] gives them to the conformance kit.
+//! [`simulator`] gives them to the conformance kit. Any other provider joins a lab as a [`ProviderFolder`].
 
 mod example;
+mod folder;
 mod kit;
+mod stand_in;
 
 use honey_lab::VendorSetup;
 
-pub use example::configuration;
+pub use example::{configuration, configuration_with};
+pub use folder::{FolderError, ProviderFolder};
 pub use honey_lab_cloudflare as cloudflare;
 pub use honey_lab_ovh as ovh;
 pub use kit::simulator;

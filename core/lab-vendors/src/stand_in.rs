@@ -1,0 +1,145 @@
+//! The conformance kit's stand-in as a vendor of the lab. It answers by itself; here the lab's world follows
+//! what it holds.
+
+use std::{collections::BTreeMap, io, sync::Arc};
+
+use async_trait::async_trait;
+use honey_conformance::{Rest, Setup, StoredObject};
+use honey_fault_proxy::Upstream as _;
+use honey_lab::{
+    PluginAccess, Reply, Request, Vendor, VendorSetup, World, call_log::Event, world::NewMachine,
+};
+use tokio::sync::Mutex;
+
+/// A vendor that a conformance.toml describes.
+#[derive(Clone, Debug)]
+pub(crate) struct StandIn {
+    /// The vendor is called as its plugin is.
+    pub(crate) access: PluginAccess,
+    pub(crate) setup: Setup,
+    /// The login of its machines.
+    pub(crate) user: String,
+}
+
+#[async_trait]
+impl VendorSetup for StandIn {
+    fn name(&self) -> &'static str {
+        self.access.plugin
+    }
+
+    fn plugin(&self) -> PluginAccess {
+        self.access
+    }
+
+    async fn start(&self, world: &Arc<World>, operator_key: &str) -> io::Result<Arc<dyn Vendor>> {
+        let random = world.random(self.name());
+        let secret = |name: &&str| {
+            let value = self.setup.secrets.get(*name).cloned().unwrap_or_else(|| random.token(40));
+            ((*name).to_owned(), value)
+        };
+        let secrets: BTreeMap<String, String> = self.access.secrets.iter().map(secret).collect();
+        let subnet = Arc::clone(world);
+        let rest = Rest::with_addresses(&self.setup, &secrets, Box::new(move || subnet.reserve_address()));
+        Ok(Arc::new(Running {
+            name: self.name(),
+            user: self.user.clone(),
+            operator_key: operator_key.to_owned(),
+            secrets,
+            rest,
+            world: Arc::clone(world),
+            turn: Mutex::default(),
+        }))
+    }
+}
+
+struct Running {
+    name: &'static str,
+    user: String,
+    operator_key: String,
+    secrets: BTreeMap<String, String>,
+    rest: Rest,
+    world: Arc<World>,
+    /// One request at a time: what differs after it is its doing.
+    turn: Mutex<()>,
+}
+
+impl Running {
+    /// Does in the world what a request did to the objects, which were `before` until then.
+    async fn follow(&self, request: &Request, before: &[StoredObject]) -> io::Result<()> {
+        let after = self.rest.objects();
+        for gone in before.iter().filter(|old| after.iter().all(|object| object.id != old.id)) {
+            self.note(gone, Event::Deleted);
+            if gone.address.is_some() {
+                self.world.destroy_machine(&self.machine_id(gone)).await;
+            }
+        }
+        for object in &after {
+            let Some(old) = before.iter().find(|old| old.id == object.id) else {
+                self.note(object, Event::Created);
+                if let Some(address) = object.address {
+                    self.world.create_machine(self.new_machine(object), address).await?;
+                }
+                continue;
+            };
+            // What becomes ready while it is read was changed by nobody.
+            if request.method != "GET" && old.value != object.value {
+                self.note(object, Event::Changed);
+            }
+            if old.is_off != object.is_off {
+                self.world.power_machine(&self.machine_id(object), !object.is_off).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn note(&self, object: &StoredObject, event: Event) {
+        self.world.note(self.name, &object.collection, &object.id, name_of(object), event);
+    }
+
+    fn machine_id(&self, object: &StoredObject) -> String {
+        format!("{}/{}", self.name, object.id)
+    }
+
+    fn new_machine(&self, object: &StoredObject) -> NewMachine {
+        NewMachine {
+            vendor: self.name.to_owned(),
+            id: object.id.clone(),
+            name: name_of(object).to_owned(),
+            service: None,
+            user: self.user.clone(),
+            authorized_keys: vec![self.operator_key.clone()],
+            image: object.value["image"].as_str().unwrap_or_default().to_owned(),
+            power: !object.is_off,
+        }
+    }
+}
+
+fn name_of(object: &StoredObject) -> &str {
+    object.value["name"].as_str().unwrap_or(&object.id)
+}
+
+#[async_trait]
+impl Vendor for Running {
+    fn secrets(&self) -> BTreeMap<String, String> {
+        self.secrets.clone()
+    }
+
+    /// The stand-in refuses strangers when it answers.
+    fn admit(&self, _request: &Request) -> Result<(), Reply> {
+        Ok(())
+    }
+
+    async fn handle(&self, request: &Request) -> Reply {
+        let _turn = self.turn.lock().await;
+        let before = self.rest.objects();
+        let reply = self.rest.handle(request).await;
+        match self.follow(request, &before).await {
+            Ok(()) => reply,
+            Err(error) => self.rest.refuse(request, 500, "", &error.to_string()),
+        }
+    }
+
+    fn refuse(&self, request: &Request, status: u16, code: &str, message: &str) -> Reply {
+        self.rest.refuse(request, status, code, message)
+    }
+}
