@@ -12,7 +12,8 @@ use std::{
 };
 
 use clap::Args;
-use honey_lab::{Lab, LabOptions};
+use honey_lab::{Lab, LabOptions, VendorSetup};
+use honey_lab_vendors::{FolderError, ProviderFolder};
 use honey_model::{Diagnostic, codes};
 use serde_json::{Value, json};
 
@@ -31,6 +32,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 Examples:
   honey lab up
   honey lab up --detach --directory rehearsal --seed 7
+  honey lab up --plugin ../my-provider
   cd lab && honey apply        (in another terminal)")]
 pub(crate) struct Arguments {
     /// The lab's folder, with its honey.toml and keys
@@ -48,12 +50,23 @@ pub(crate) struct Arguments {
     /// Folder of the vendors' specifications to check requests against [or HONEY_SPECS]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) specs: Option<PathBuf>,
+    /// A provider's folder: its stand-in becomes a vendor, with an instance. May be repeated
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) plugin: Vec<PathBuf>,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = &arguments.directory;
     if Lab::is_somebodys(folder) {
         return Err(somebodys(folder));
+    }
+    // Also for a detached lab, which reads them again: its refusal would only be in its log.
+    let mut vendors = honey_lab_vendors::all();
+    let mut providers = Vec::new();
+    for path in &arguments.plugin {
+        let provider = ProviderFolder::read(path, &vendors).map_err(|error| unusable(&error))?;
+        vendors.push(provider.vendor());
+        providers.push(provider);
     }
     DirBuilder::new()
         .recursive(true)
@@ -63,11 +76,16 @@ pub(super) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     if arguments.detach {
         detached(context, arguments)
     } else {
-        context.block_on(foreground(context, arguments))
+        context.block_on(foreground(context, arguments, &vendors, &providers))
     }
 }
 
-async fn foreground(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
+async fn foreground(
+    context: &Context,
+    arguments: &Arguments,
+    vendors: &[Box<dyn VendorSetup>],
+    providers: &[ProviderFolder],
+) -> Result<Exit, Failure> {
     let folder = std::path::absolute(&arguments.directory)?;
     if control::ask(&folder, "GET", "/world").await.is_ok() {
         return Err(running(&arguments.directory));
@@ -79,10 +97,10 @@ async fn foreground(context: &Context, arguments: &Arguments) -> Result<Exit, Fa
         time_scale: arguments.time_scale,
         ..LabOptions::default()
     };
-    let lab = Lab::start(options, &honey_lab_vendors::all())
+    let lab = Lab::start(options, vendors)
         .await
         .map_err(|error| failed(&arguments.directory, &error.to_string()))?;
-    lab.write_files(&folder, &honey_lab_vendors::configuration(&lab))
+    lab.write_files(&folder, &honey_lab_vendors::configuration_with(&lab, providers))
         .map_err(|error| failed(&arguments.directory, &error.to_string()))?;
     let document =
         json!({ "folder": arguments.directory, "endpoints": lab.endpoints(), "control": lab.control() });
@@ -121,6 +139,9 @@ fn spawn(arguments: &Arguments, folder: &Path) -> Result<Child, Failure> {
     ]);
     if let Some(specs) = &arguments.specs {
         command.arg("--specs").arg(std::path::absolute(specs)?);
+    }
+    for path in &arguments.plugin {
+        command.arg("--plugin").arg(std::path::absolute(path)?);
     }
     let error = log.try_clone()?;
     Ok(command.stdin(Stdio::null()).stdout(log).stderr(error).process_group(0).spawn()?)
@@ -168,6 +189,11 @@ fn failed(folder: &Path, why: &str) -> Failure {
     let summary =
         format!("the lab in `{}` did not start: {}", folder.display(), honey_model::text::visible(why, 500));
     Failure::Diagnostics(Exit::Failed, vec![Diagnostic::error(codes::LAB_SILENT, summary)])
+}
+
+fn unusable(error: &FolderError) -> Failure {
+    let summary = honey_model::text::visible(&error.to_string(), 500);
+    Failure::usage(Diagnostic::error(codes::PLUGIN_NOT_TESTABLE, summary).with_help(error.next_step()))
 }
 
 fn somebodys(folder: &Path) -> Failure {
