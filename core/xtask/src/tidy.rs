@@ -8,6 +8,7 @@ mod program;
 mod prose;
 mod shell;
 mod spelling;
+mod vocabulary;
 
 use std::process::Command;
 
@@ -118,6 +119,7 @@ fn layout(problems: &mut Vec<String>) -> Result<(), Failure> {
         check_file(&relative_path, &text, &vendors, problems);
         check_examples(&relative_path, &text, problems);
         prose::check(&relative_path, &text, problems);
+        vocabulary::check(&relative_path, &text, problems);
     }
     arrows::check(problems)?;
     circles::check(&["core", "plugins", "providers"].map(|name| root().join(name)), problems)?;
