@@ -574,9 +574,12 @@ async fn whoever_fails_over_while_the_vendor_is_away_too_reads_how_it_goes_on() 
     let shop = Shop::new(1);
     source_is_cut_off(&shop);
     shop.world.script.before("plugin metal", ANY, ANY).always().fail(passing());
-    let Err(FlowError::Suspended(fault)) = fail_over(&shop).await else { panic!("it goes on later") };
-    let help = fault.help.unwrap_or_default();
-    assert!(help.contains("`--confirm-off north`"), "{help}");
+    // The same failover again would end at the same place.
+    for ended in [fail_over(&shop).await, resume(&shop).await] {
+        let Err(FlowError::Suspended(fault)) = ended else { panic!("it goes on later: {ended:?}") };
+        let help = fault.help.unwrap_or_default();
+        assert!(help.contains("`honey failover --to south --confirm-off north`"), "{help}");
+    }
 
     shop.cluster("north").power("node-1", false);
     let session = process(&shop.world, &shop.config);
@@ -612,6 +615,7 @@ async fn a_machine_that_is_said_to_be_off_and_refuses_the_login_keeps_the_worker
     let Err(FlowError::Suspended(fault)) = fail_over(&shop).await else { panic!("it goes on later") };
     let help = fault.help.unwrap_or_default();
     assert!(help.contains("it answers: ") && help.contains("--confirm-off north"), "{help}");
+    assert!(!help.contains("`honey failover --to south`"), "it would end here again: {help}");
     assert_eq!(shop.cluster("south").pods(&Shop::worker()), 0);
 }
 

@@ -177,13 +177,21 @@ fn suspended(plan: &CutoverPlan, forward: bool, because: Option<&Fault>, fault: 
         format!(" (it turned back because: {why}{help})")
     });
     let (from, to, why) = (&plan.from, &plan.to, why.unwrap_or_default());
-    let next = match is_silent(&fault) {
-        true => {
-            format!("where `{from}` does not come back, `honey failover --to {to}` goes on without it{why}")
-        }
-        false => format!("`honey cutover --resume` finishes the way back to `{from}`{why}"),
+    let failover = format!("`honey failover --to {to}` goes on without it");
+    let by_hand = format!(
+        "switch its machines off yourself, make sure of it and say so: `honey failover --to {to} --confirm-off {from}`"
+    );
+    let next = if !is_silent(&fault) {
+        format!("`honey cutover --resume` finishes the way back to `{from}`")
+    } else if because.is_some_and(|why| why.code == codes::POWER_UNKNOWN) {
+        // The same failover would end at the same place.
+        format!("where `{from}` does not come back, {by_hand}")
+    } else if plan.source == Source::Silent {
+        format!("where `{from}` does not come back, {failover}; if honey cannot switch it off, {by_hand}")
+    } else {
+        format!("where `{from}` does not come back, {failover}")
     };
-    FlowError::Suspended(fault.with_next(next))
+    FlowError::Suspended(fault.with_next(format!("{next}{why}")))
 }
 
 fn stopped() -> Fault {
