@@ -584,6 +584,27 @@ fn a_lab_starts_answers_and_stops() {
     assert_eq!(place.run(&["lab", "status"]).status.code(), Some(1));
 }
 
+#[test]
+fn a_second_lab_in_a_folder_says_what_is_left_of_the_first() {
+    let place = TestProject::new();
+    let lab = |arguments: &[&str]| place.transcript(&[&["lab"], arguments, &["--directory", "a b"]].concat());
+    let first = lab(&["up", "--detach"]);
+    let cut = lab(&["cut", "hezner"]);
+    lab(&["down"]);
+    std::fs::create_dir(place.path().join("a b/.honey")).unwrap();
+    let path = place.path().join("a b/honey.toml");
+    std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + "# mine\n").unwrap();
+    let second = lab(&["up", "--detach"]);
+    lab(&["down"]);
+
+    assert!(first.contains("next: cd 'a b' && honey plan") && first.ends_with("--- stderr\n"), "{first}");
+    assert!(cut.starts_with("exit 2\n") && cut.contains("hetzner"), "{cut}");
+    assert!(
+        second.contains("`rm -r 'a b/.honey'`") && second.contains("a b/honey.toml.backup-1"),
+        "{second}"
+    );
+}
+
 /// As after a restart of the machine: the file of the lab is there, and somebody else at its port.
 #[test]
 fn what_took_the_port_of_a_lab_is_not_stopped() {

@@ -18,9 +18,17 @@ const ORIGIN: &str = "${vendor}";
 /// Why a folder's provider cannot take part in a lab.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
-    /// One of its files is missing or wrong.
+    /// One of its files is missing, or cannot be read.
+    #[error("{}: {error}", path.display())]
+    Unreadable {
+        /// Which.
+        path: PathBuf,
+        /// Why.
+        error: std::io::Error,
+    },
+    /// One of its files has a mistake.
     #[error("{}: {why}", path.display())]
-    File {
+    Invalid {
         /// Which.
         path: PathBuf,
         /// Why.
@@ -38,26 +46,6 @@ pub enum FolderError {
     /// This folder has no artifact.
     #[error("the provider in `{}` is not built", .0.display())]
     NotBuilt(PathBuf),
-}
-
-impl FolderError {
-    /// What its author can do about it.
-    pub fn next_step(&self) -> String {
-        match self {
-            Self::File { .. } => "name the folder that has plugin.toml, init.toml and conformance.toml; \
-                `honey plugin new NAME --role provider` writes one that works"
-                .to_owned(),
-            Self::MakesNoMachines(_) => {
-                "start the lab without it; `honey plugin test --serve PORT` in its folder serves its stand-in alone"
-                    .to_owned()
-            }
-            Self::NameTaken(_) => "start the lab without it, or give it another id in plugin.toml".to_owned(),
-            Self::NoMachines(_) => "add [vendor.machines] with collection = \"NAME\", and write ${address} \
-                where that collection has a machine's address; PLUGIN-GUIDE.md has an example"
-                .to_owned(),
-            Self::NotBuilt(folder) => format!("`honey plugin build {}` builds it", folder.display()),
-        }
-    }
 }
 
 /// A provider whose vendor is the stand-in of its conformance.toml. Vendor and instance are called as the plugin is.
@@ -103,8 +91,9 @@ impl ProviderFolder {
             base: constant(&setup.vendor.base),
             secrets: secrets.leak(),
         };
-        let (instance, user) = instance_table(&init, &id).map_err(|why| wrong(&init_file, why))?;
-        let plugin = plugin_table(&init, &setup, access, &artifact).map_err(|why| wrong(&init_file, why))?;
+        let within = |key: &str, why| wrong(&init_file, format!("in the text of `{key}`: {why}"));
+        let (instance, user) = instance_table(&init, &id).map_err(|why| within("instance", why))?;
+        let plugin = plugin_table(&init, &setup, access, &artifact).map_err(|why| within("plugin", why))?;
         let tables = table([
             ("instances", table([(id.as_str(), instance.into())]).into()),
             ("plugins", table([(id.as_str(), plugin.into())]).into()),
@@ -175,10 +164,11 @@ fn constant(text: &str) -> &'static str {
 }
 
 fn parsed<T, E: Display>(path: &Path, parse: impl FnOnce(&str) -> Result<T, E>) -> Result<T, FolderError> {
-    let text = std::fs::read_to_string(path).map_err(|error| wrong(path, error))?;
+    let text = std::fs::read_to_string(path)
+        .map_err(|error| FolderError::Unreadable { path: path.to_owned(), error })?;
     parse(&text).map_err(|error| wrong(path, error))
 }
 
 fn wrong(path: &Path, why: impl Display) -> FolderError {
-    FolderError::File { path: path.to_owned(), why: why.to_string() }
+    FolderError::Invalid { path: path.to_owned(), why: why.to_string() }
 }

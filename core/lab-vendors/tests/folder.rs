@@ -118,7 +118,8 @@ async fn the_stand_in_is_behind_the_faults_and_refuses_strangers() {
 #[test]
 fn a_folder_that_cannot_take_part_is_refused() {
     let refused = |from: &str, to: &str| ProviderFolder::read(folder(from, to).path(), &all()).expect_err(to);
-    assert!(matches!(refused("about =", "unknown ="), FolderError::File { .. }));
+    assert!(matches!(refused("about =", "unknown ="), FolderError::Invalid { .. }));
+    assert!(matches!(ProviderFolder::read("nowhere".as_ref(), &[]), Err(FolderError::Unreadable { .. })));
     assert!(matches!(refused("\"provider\"", "\"integration\""), FolderError::MakesNoMachines(_)));
     for taken in ["id = \"cloudflare\"", "id = \"cloudflare-dns\""] {
         assert!(matches!(refused("id = \"acme\"", taken), FolderError::NameTaken(_)));

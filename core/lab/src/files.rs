@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
@@ -27,6 +27,18 @@ impl Lab {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => folder.join("secrets").exists(),
             Err(_) => true,
         }
+    }
+
+    /// Where [`Lab::write_files`] would keep the folder's configuration, under the first free name. None where there is
+    /// none, or nobody has changed it since an earlier lab wrote it.
+    pub fn backup_of_edits(folder: &Path) -> Option<PathBuf> {
+        let now = std::fs::read(folder.join("honey.toml")).ok()?;
+        if std::fs::read(folder.join(WRITTEN)).is_ok_and(|before| before == now) {
+            return None;
+        }
+        (1..=u32::MAX)
+            .map(|number| folder.join(format!("honey.toml.backup-{number}")))
+            .find(|path| !path.exists())
     }
 
     /// Writes configuration, secrets, keys and `lab.json` into a folder. What an earlier lab wrote
@@ -56,7 +68,10 @@ impl Lab {
         put(&secrets.join("secret_key.txt"), 0o600, &format!("{}\n", random.token(50)))?;
         self.write_about(folder)?;
         let configuration = format!("{HEADER} every address is on loopback.\n{configuration}");
-        keep_edits(folder)?;
+        if let Some(kept) = Self::backup_of_edits(folder) {
+            std::fs::copy(folder.join("honey.toml"), &kept)
+                .map_err(LabError::io(kept.display().to_string()))?;
+        }
         put(&folder.join(WRITTEN), 0o644, &configuration)?;
         put(&folder.join("honey.toml"), 0o644, &configuration)
     }
@@ -76,18 +91,6 @@ impl Lab {
         });
         put(&folder.join("lab.json"), 0o644, &format!("{about:#}\n"))
     }
-}
-
-/// Keeps a configuration that somebody changed since an earlier lab wrote it, under the first free name.
-fn keep_edits(folder: &Path) -> Result<(), LabError> {
-    let (own, written) = (folder.join("honey.toml"), std::fs::read(folder.join(WRITTEN)));
-    let Ok(now) = std::fs::read(&own) else { return Ok(()) };
-    if written.is_ok_and(|before| before == now) {
-        return Ok(());
-    }
-    let names = (1_u32..).map(|number| folder.join(format!("honey.toml.backup-{number}")));
-    let Some(kept) = names.into_iter().find(|path| !path.exists()) else { return Ok(()) };
-    std::fs::copy(&own, &kept).map(drop).map_err(LabError::io(kept.display().to_string()))
 }
 
 fn put(path: &Path, mode: u32, text: &str) -> Result<(), LabError> {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use honey_model::{Diagnostic, codes};
 use serde_json::{Value, json};
 
 use super::control;
@@ -30,6 +31,14 @@ pub(super) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let Ok(answer) = answer else { return Err(control::silent(directory)) };
     let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
     let machines = &answer["machines"];
+    let about = control::about(directory).unwrap_or_default();
+    if let Some(vendors) =
+        about["endpoints"].as_object().filter(|all| machines == 0 && !all.contains_key(vendor))
+    {
+        let vendors: Vec<&str> = vendors.keys().map(String::as_str).collect();
+        let finding = Diagnostic::error(codes::WRONG_ARGUMENTS, format!("the lab has no vendor `{vendor}`"));
+        return Err(Failure::usage(finding.with_help(format!("name one of: {}", vendors.join(", ")))));
+    }
     let document = json!({ "vendor": vendor, "machines": machines });
     context.output.show(|_| format!("machines of {vendor} that lost their power: {machines}"), &document)?;
     Ok(Exit::Done)

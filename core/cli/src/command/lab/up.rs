@@ -21,6 +21,7 @@ use super::control;
 use crate::{
     context::Context,
     failure::{Exit, Failure},
+    written,
 };
 
 /// How long a detached lab may take until it answers.
@@ -97,6 +98,7 @@ async fn foreground(
         time_scale: arguments.time_scale,
         ..LabOptions::default()
     };
+    let notes = leftovers(&arguments.directory);
     let lab = Lab::start(options, vendors)
         .await
         .map_err(|error| failed(&arguments.directory, &error.to_string()))?;
@@ -104,7 +106,7 @@ async fn foreground(
         .map_err(|error| failed(&arguments.directory, &error.to_string()))?;
     let document =
         json!({ "folder": arguments.directory, "endpoints": lab.endpoints(), "control": lab.control() });
-    context.output.show(|_| human(&arguments.directory, &document), &document)?;
+    report(context, &arguments.directory, &notes, &document)?;
     tokio::select! {
         () = lab.stopped() => {}
         () = context.cancel.canceled() => {}
@@ -116,6 +118,7 @@ async fn foreground(
 /// Starts the same command in the background and waits until it answers.
 fn detached(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = std::path::absolute(&arguments.directory)?;
+    let notes = leftovers(&arguments.directory);
     let document = context.block_on(async {
         if control::ask(&folder, "GET", "/world").await.is_ok() {
             return Err(running(&arguments.directory));
@@ -124,7 +127,7 @@ fn detached(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
         let child = spawn(arguments, &folder)?;
         wait(&arguments.directory, &folder, child).await
     })?;
-    context.output.show(|_| human(&arguments.directory, &document), &document)?;
+    report(context, &arguments.directory, &notes, &document)?;
     Ok(Exit::Done)
 }
 
@@ -175,8 +178,33 @@ async fn wait(display_path: &Path, folder: &Path, mut child: Child) -> Result<Va
     )
 }
 
+/// What an earlier lab has left in the folder that the operator should know of.
+fn leftovers(folder: &Path) -> Vec<String> {
+    let state = Some(folder.join(".honey")).filter(|state| state.exists()).map(|state| {
+        format!(
+            "this lab starts empty, and the state in its folder is an earlier one's: `rm -r {}` begins anew",
+            word(&state)
+        )
+    });
+    let edits = Lab::backup_of_edits(folder)
+        .map(|kept| format!("your changes of honey.toml are kept in {}", kept.display()));
+    state.into_iter().chain(edits).collect()
+}
+
+fn report(context: &Context, folder: &Path, notes: &[String], document: &Value) -> Result<(), Failure> {
+    for note in notes {
+        context.output.message(&format!("note: {note}"));
+    }
+    Ok(context.output.show(|_| human(folder, document), document)?)
+}
+
+/// A path as a shell takes it.
+fn word(path: &Path) -> String {
+    written::word(&path.display().to_string())
+}
+
 fn human(folder: &Path, document: &Value) -> String {
-    let folder = folder.display();
+    let folder = word(folder);
     let vendors: Vec<&str> =
         document["endpoints"].as_object().into_iter().flatten().map(|(vendor, _)| vendor.as_str()).collect();
     format!(
@@ -193,7 +221,25 @@ fn failed(folder: &Path, why: &str) -> Failure {
 
 fn unusable(error: &FolderError) -> Failure {
     let summary = honey_model::text::visible(&error.to_string(), 500);
-    Failure::usage(Diagnostic::error(codes::PLUGIN_NOT_TESTABLE, summary).with_help(error.next_step()))
+    let help = match error {
+        FolderError::Unreadable { .. } => {
+            "name the folder that has plugin.toml, init.toml and conformance.toml; \
+            `honey plugin new NAME --role provider` writes one that works"
+        }
+        FolderError::Invalid { .. } => "correct that file; PLUGIN-GUIDE.md explains its keys",
+        FolderError::MakesNoMachines(_) => {
+            "start the lab without it; `honey plugin test --serve PORT` in its folder serves its stand-in alone"
+        }
+        FolderError::NameTaken(_) => {
+            "name each folder once; for another id, change it in plugin.toml and init.toml and build the plugin again"
+        }
+        FolderError::NoMachines(_) => {
+            "add [vendor.machines] with collection = \"NAME\", and write ${address} \
+            where that collection has a machine's address; PLUGIN-GUIDE.md has an example"
+        }
+        FolderError::NotBuilt(folder) => &format!("`honey plugin build {}` builds it", word(folder)),
+    };
+    Failure::usage(Diagnostic::error(codes::PLUGIN_NOT_TESTABLE, summary).with_help(help))
 }
 
 fn somebodys(folder: &Path) -> Failure {
@@ -204,7 +250,7 @@ fn somebodys(folder: &Path) -> Failure {
 }
 
 fn running(folder: &Path) -> Failure {
-    let folder = folder.display();
+    let folder = word(folder);
     Failure::Diagnostics(
         Exit::Failed,
         vec![
