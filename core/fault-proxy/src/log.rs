@@ -72,15 +72,21 @@ impl CallLog {
 
     /// Those whose reply was ready, sent or cut, in the order of their replies: the list grows only at its end.
     pub fn answered(&self) -> Vec<Exchange> {
-        let mut exchanges = self.exchanges();
-        exchanges.retain(|exchange| exchange.answered.is_some());
-        exchanges.sort_by_key(|exchange| exchange.answered);
-        exchanges
+        self.answered_where(|_| true)
     }
 
     /// The same of one vendor.
     pub fn answered_by(&self, vendor: &str) -> Vec<Exchange> {
-        self.answered().into_iter().filter(|exchange| exchange.request.vendor == vendor).collect()
+        self.answered_where(|exchange| exchange.request.vendor == vendor)
+    }
+
+    /// Tests ask again and again while they wait: only what they ask for is copied.
+    fn answered_where(&self, is_wanted: impl Fn(&Exchange) -> bool) -> Vec<Exchange> {
+        let kept = self.open();
+        let answered = kept.iter().map(|(_, one)| one).filter(|one| one.answered.is_some() && is_wanted(one));
+        let mut exchanges: Vec<Exchange> = answered.cloned().collect();
+        exchanges.sort_by_key(|exchange| exchange.answered);
+        exchanges
     }
 
     /// Empties the log: only calls that come later are in it.
