@@ -599,10 +599,7 @@ fn a_second_lab_in_a_folder_says_what_is_left_of_the_first() {
 
     assert!(first.contains("next: cd 'a b' && honey plan") && first.ends_with("--- stderr\n"), "{first}");
     assert!(cut.starts_with("exit 2\n") && cut.contains("hetzner"), "{cut}");
-    assert!(
-        second.contains("`rm -r 'a b/.honey'`") && second.contains("a b/honey.toml.backup-1"),
-        "{second}"
-    );
+    assert!(second.contains("a b/.honey is older") && second.contains("a b/honey.toml.backup-1"), "{second}");
 }
 
 /// As after a restart of the machine: the file of the lab is there, and somebody else at its port.

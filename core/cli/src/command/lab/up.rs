@@ -180,10 +180,11 @@ async fn wait(display_path: &Path, folder: &Path, mut child: Child) -> Result<Va
 
 /// What an earlier lab has left in the folder that the operator should know of.
 fn leftovers(folder: &Path) -> Vec<String> {
+    // Nobody is advised to remove it: it may be that of a real project, whose configuration has another name.
     let state = Some(folder.join(".honey")).filter(|state| state.exists()).map(|state| {
         format!(
-            "this lab starts empty, and the state in its folder is an earlier one's: `rm -r {}` begins anew",
-            word(&state)
+            "this lab starts empty, and the state in {} is older: `honey lab up --directory NEW-FOLDER` begins anew",
+            state.display()
         )
     });
     let edits = Lab::backup_of_edits(folder)
