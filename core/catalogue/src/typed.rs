@@ -1,6 +1,9 @@
 //! Whether an object of one of Kubernetes' own kinds is one that its API can read, by the schemas of the types that its
 //! clients are generated from. What is wrong shows in the plan, not in the middle of an apply. The types themselves would
 //! read it too, with megabytes of code.
+//!
+//! The crate `jsonschema` does not serve: these schemas say less than the API (no type for an amount, no `null` for a field,
+//! no ban on unknown fields), so serde reads each single value and the schema only says as which type.
 
 use std::{collections::HashMap, sync::LazyLock};
 

@@ -1,5 +1,7 @@
 //! The JSON Schema for editors and the Markdown reference, both from the
 //! types' comments. Nothing about a setting is written down twice.
+//!
+//! No value is validated here: the schema is turned into text, which the crate `jsonschema` does not do.
 
 use std::fmt::{self, Write as _};
 

@@ -1,5 +1,8 @@
 //! Settings whose keys belong to a plugin: unknown keys, wrong types and missing
 //! keys, all of them, against the schema that the plugin brings along.
+//!
+//! The crate `jsonschema` would save no code: its errors would have to be filtered (a reference fits everywhere, a part
+//! lacks nothing, a misspelt key is not missing too), sorted by key and reworded, and every plan would compile the schemas.
 
 use honey_model::{Diagnostic, codes, schema::any_of, text::visible};
 use serde_json::{Map, Value};
@@ -25,8 +28,6 @@ pub fn check<'a>(
     found
 }
 
-/// By hand, and not by a validator of JSON Schema: a reference fits where its value will, a part of the settings lacks
-/// nothing, and a misspelt key is one finding with a suggestion and not two.
 fn walk(value: &Value, schema: &Value, at: &Path, whole: bool, found: &mut Vec<Diagnostic>) {
     let display_path = path::render(at);
     let mut wrong = |expected: &str| {

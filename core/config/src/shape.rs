@@ -5,7 +5,8 @@
 //! found one, and on parts that serde does not see (other profiles). What the
 //! rules are then applied to is `readable`'s.
 //!
-//! A validator of JSON Schema would take JSON, where a value no longer says which layer it came from.
+//! The crate `jsonschema` does not serve: it would not check what stands under a misspelt key by the key that was meant,
+//! and it would be compiled at every start with a file that has profiles or an instance's own `cluster`.
 
 use std::sync::OnceLock;
 

@@ -1,5 +1,7 @@
 //! Judges requests (and the lab's own replies) by the vendors' OpenAPI files,
 //! when a folder of them is given. Schemas are compiled at first use.
+//!
+//! The crate `jsonschema` validates every value; it does not read OpenAPI, so routes, parameters and `nullable` are here.
 
 use honey_fault_proxy::{Reply, Request, decode};
 use std::collections::{BTreeMap, HashMap};

@@ -1,4 +1,6 @@
 //! What the planner must know of a kind to compare values of it.
+//!
+//! Nothing is validated here, so there is no use for the crate `jsonschema`: names and marks are read from the schemas.
 
 use std::collections::BTreeMap;
 

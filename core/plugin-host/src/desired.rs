@@ -1,7 +1,8 @@
 //! A first look at a desired value, by the kind's static schema: fields that
 //! are not there or not known. What values mean is the guest's to say.
 //!
-//! No validator of JSON Schema does this: a value that is not known before apply is `null`, which the schema would refuse.
+//! The crate `jsonschema` would take more code: only the names at the top level are compared, and it would also judge
+//! the values, of which those that are not known before apply are `null`.
 
 use honey_model::{Code, Diagnostic, KindSchema, schema::any_of};
 use serde_json::Value;

@@ -1,4 +1,6 @@
 //! The schemas of the built-in kinds, read once from k8s-openapi's types.
+//!
+//! Nothing is validated here: they become the [`Node`]s by which objects are decoded and merged, which `jsonschema` does not do.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,4 +1,6 @@
 //! Schemas of custom kinds: from a definition's `openAPIV3Schema`.
+//!
+//! The crate `jsonschema` validates objects; it fills in no defaults and does not read Kubernetes' own keywords, so that is here.
 
 use std::sync::OnceLock;
 

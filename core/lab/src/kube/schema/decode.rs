@@ -1,6 +1,8 @@
 //! Reading an object as its kind, as the real API's typed decoding does: a
 //! wrong type is refused, unknown fields are dropped and named, what is null,
 //! empty or (of some fields) zero is left out, amounts get their usual form.
+//!
+//! The crate `jsonschema` does not serve: it changes no value.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::Value;

@@ -1,5 +1,7 @@
 //! What server-side apply says of an object that does not fit its schema, in
 //! the words of Kubernetes' structured merge: every fault with its place.
+//!
+//! The crate `jsonschema` does not serve: it knows no keys of lists, by which items are named here and duplicates found.
 
 use serde_json::Value;
 
