@@ -1,4 +1,6 @@
 //! Requests to whichever server answers, within the caller's time.
+//!
+//! They do not go through kube's `Api`: it is bound to one server, and a request has to go on to the next when that one fails.
 
 use std::{
     pin::pin,
@@ -13,7 +15,7 @@ use backon::{BackoffBuilder as _, ExponentialBuilder};
 use futures::{AsyncBufReadExt as _, AsyncReadExt as _};
 use honey_model::{Fault, FaultClass, Secret, SecretName};
 use honey_ports::{CallContext, Secrets};
-use http::{Method, Request};
+use http::{HeaderValue, Method, Request};
 use kube::Client;
 use serde_json::Value;
 
@@ -150,10 +152,9 @@ impl Access {
 
     /// The first line of an answer that goes on, as that of a watch does, from the server that answered last. One try, no time
     /// limit; none where anything goes wrong.
-    pub(crate) async fn first_line(&self, path: &str) -> Option<String> {
+    pub(crate) async fn first_line(&self, mut request: Request<Vec<u8>>) -> Option<String> {
         let endpoint = self.endpoints.get(self.current.load(Ordering::Relaxed))?;
-        let request =
-            Request::get(path).header(http::header::USER_AGENT, USER_AGENT).body(Vec::new()).ok()?;
+        request.headers_mut().insert(http::header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         let answer = endpoint.client.request_stream(request).await.ok()?;
         let mut line = String::new();
         pin!(answer.take(LONGEST_LINE)).read_line(&mut line).await.ok()?;

@@ -1,4 +1,7 @@
 //! Server-side apply, for real and as a dry run; the making of what nobody else may have made; and patches.
+//!
+//! Paths and queries are written here: kube's `Request` refuses a name with `/` or `%` by itself, where the operator is to get
+//! the API's answer.
 
 use honey_model::{Fault, FaultClass, kubernetes::BEFORE_FIRST_APPLY};
 use honey_ports::{

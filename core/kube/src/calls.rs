@@ -8,6 +8,7 @@ use honey_ports::{
     CallContext,
     cluster::{Cluster, Eviction, FieldOwner, NodeStatus, ObjectName, Readiness},
 };
+use k8s_openapi::api::core::v1::Node;
 use serde_json::Value;
 
 use crate::{
@@ -139,7 +140,7 @@ impl Cluster for KubeCluster {
     }
 
     async fn nodes(&self, context: &CallContext) -> Result<Vec<NodeStatus>, Fault> {
-        let nodes = workload::list(&self.access, context, "/api/v1/nodes", "").await?;
+        let nodes = workload::list_of::<Node>(&self.access, context, None).await?;
         Ok(nodes.iter().map(nodes::status).collect())
     }
 

@@ -1,16 +1,20 @@
 //! Deleting an object and waiting until it and what it owns are gone.
+//!
+//! The waiting is done here: kube's is in its `runtime`, which relies on a watch of one server.
 
 use std::time::{Duration, Instant};
 
 use honey_model::{Fault, FaultClass, kubernetes::has_ended, text::listed};
 use honey_ports::{CallContext, cluster::ObjectName};
 use http::Method;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::DeleteParams;
 use serde_json::{Value, json};
 
 use crate::{
     access::{Access, Call},
     apply::show,
-    discovery::{Discovery, segment},
+    discovery::Discovery,
     fault,
     ready::PATIENCE,
     wait, workload,
@@ -30,7 +34,7 @@ pub(crate) async fn delete(
     let Some(place) = place else { return Ok(()) };
     let path = place.object(name);
     let what = format!("cannot delete {}", show(name));
-    let options = json!({"apiVersion": "v1", "kind": "DeleteOptions", "propagationPolicy": "Foreground"});
+    let options = json!(DeleteParams::foreground());
     let call = Call::send(what, Method::DELETE, &path, "application/json", &options);
     let Some(answer) = access.found(context, &call).await? else { return Ok(()) };
     // Another object may take the name while we wait: only this one has to go.
@@ -50,8 +54,7 @@ pub(crate) async fn delete(
         }
         if is_in_use(&left) && started.elapsed() >= PATIENCE {
             let namespace = name.namespace.as_deref().unwrap_or("default");
-            let pods = format!("/api/v1/namespaces/{}/pods", segment(namespace));
-            let pods = workload::list(access, context, &pods, "").await?;
+            let pods = workload::list_of::<Pod>(access, context, Some(namespace)).await?;
             if let Some(fault) = in_use(name, &pods) {
                 return Err(fault);
             }

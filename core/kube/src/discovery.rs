@@ -1,4 +1,7 @@
 //! From a kind's name to its REST path, as the API itself says.
+//!
+//! Its documents are read here: kube's discovery asks one server only, and `APIResourceList` refuses all kinds of a version for
+//! one malformed entry.
 
 use std::{collections::HashMap, fmt::Display};
 

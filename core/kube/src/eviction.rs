@@ -1,8 +1,8 @@
 //! Pods on their way out: by eviction, which disruption budgets may refuse for
 //! now, or off the API at once where their machine is known to be dead.
 //!
-//! The body is written here: kube's own request names the options in a way
-//! that the API does not read, so that the uid would not be checked.
+//! The body is written here, so that the uid is checked with every kube that Cargo.toml admits: the request of 5.0 names the
+//! options in a way that the API does not read.
 
 use honey_model::{Fault, FaultClass, codes, text::visible};
 use honey_ports::{

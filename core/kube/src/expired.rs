@@ -6,9 +6,10 @@ use honey_ports::{
     CallContext,
     cluster::{ObjectName, Readiness},
 };
+use k8s_openapi::api::core::v1::Event;
 use serde_json::Value;
 
-use crate::{cluster::KubeCluster, discovery::segment, explain::time_of, masking::Purpose, workload};
+use crate::{cluster::KubeCluster, explain::time_of, masking::Purpose, workload};
 
 /// By this event a Job's controller tells that the work is done.
 const DONE: &str = "Completed";
@@ -27,9 +28,8 @@ pub(crate) async fn readiness(
     context: &CallContext,
     name: &ObjectName,
 ) -> Result<Readiness, Fault> {
-    let namespace = segment(name.namespace.as_deref().unwrap_or("default"));
-    let path = format!("/api/v1/namespaces/{namespace}/events");
-    let events = workload::list(&cluster.access, context, &path, "").await?;
+    let namespace = name.namespace.as_deref().unwrap_or("default");
+    let events = workload::list_of::<Event>(&cluster.access, context, Some(namespace)).await?;
     Ok(match given_up(&events, &name.name) {
         Some(event) => {
             Readiness::Failed { message: cluster.quote(context, event, Purpose::Verdict, why).await }

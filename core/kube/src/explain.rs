@@ -1,4 +1,6 @@
 //! Why an object is not ready: its pods' states, the newest warning, the end of a log.
+//!
+//! The query of a log is written here: it is shorter than kube's `LogParams` for it.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -7,6 +9,7 @@ use honey_ports::{
     CallContext,
     cluster::{ObjectName, Readiness},
 };
+use k8s_openapi::api::core::v1::{Event, Node};
 use serde_json::Value;
 
 use crate::{
@@ -174,7 +177,7 @@ pub(crate) async fn explain(
 /// have taints, and not which.
 async fn full_nodes(cluster: &KubeCluster, context: &CallContext, pods: &[Value]) -> Option<String> {
     pods.iter().find_map(ready::unplaced)?;
-    let nodes = workload::list(&cluster.access, context, "/api/v1/nodes", "").await.ok()?;
+    let nodes = workload::list_of::<Node>(&cluster.access, context, None).await.ok()?;
     let is_full = |node: &&Value| {
         let mut taints = node["spec"]["taints"].as_array().into_iter().flatten();
         taints.any(|taint| taint["key"] == "node.kubernetes.io/disk-pressure")
@@ -197,8 +200,7 @@ async fn newest_warning(
     pods: &[Value],
 ) -> Option<Value> {
     let namespace = name.namespace.as_deref()?;
-    let path = format!("/api/v1/namespaces/{}/events", segment(namespace));
-    let events = workload::list(&cluster.access, context, &path, "").await.ok()?;
+    let events = workload::list_of::<Event>(&cluster.access, context, Some(namespace)).await.ok()?;
     let about_us = |event: &Value| {
         let involved = &event["involvedObject"];
         let (kind, involved_name) =

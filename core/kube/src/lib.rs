@@ -3,10 +3,11 @@
 //! [`KubeClusters`] connects; what it hands out implements the port
 //! [`honey_ports::cluster::Cluster`]. Objects are JSON throughout: honey applies
 //! what a catalogue or a user's files say and needs no type for each kind.
+//! No answer is read as a `Pod` or a `Node`: such types refuse a whole object for one malformed field, and their parsers are large.
 //! What an object's readiness is stands in [`ready`], one pure function a kind.
 
 #![allow(clippy::result_large_err, reason = "a fault carries what an operator needs and is made seldom")]
-#![allow(clippy::format_push_string, reason = "messages and paths, made seldom")]
+#![allow(clippy::format_push_string, reason = "messages, made seldom")]
 
 mod access;
 mod apply;

@@ -15,9 +15,10 @@ use std::{
 
 use honey_model::{Digest, scrub::Scrubber};
 use honey_ports::CallContext;
+use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
 
-use crate::{access::Access, discovery::segment, secret_values, workload};
+use crate::{access::Access, secret_values, workload};
 
 /// What stands for a text in which nobody can tell the secrets.
 const WITHHELD: &str = "(not shown: the Secrets that it may quote cannot be read)";
@@ -41,8 +42,8 @@ pub(crate) struct Mask(Option<Scrubber>);
 impl Mask {
     /// Lists the Secrets of a namespace, and reads the project's own. Where that fails it withholds everything.
     pub(crate) async fn of(access: &Access, context: &CallContext, namespace: &str) -> Self {
-        let path = format!("/api/v1/namespaces/{}/secrets", segment(namespace));
-        let Ok(secrets) = workload::list(access, context, &path, "").await else { return Self(None) };
+        let listed = workload::list_of::<Secret>(access, context, Some(namespace)).await;
+        let Ok(secrets) = listed else { return Self(None) };
         Self(Some(secret_values::scrubber(&secrets, &access.own_secrets().await)))
     }
 

@@ -1,4 +1,6 @@
 //! Nodes, their labels, and whether they take new pods.
+//!
+//! The patches are written here: kube's `cordon` and `uncordon` take no field manager.
 
 use std::collections::BTreeSet;
 

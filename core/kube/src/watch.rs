@@ -1,10 +1,13 @@
 //! Hearing at once that an object has changed. Only a hint: whoever waits reads the object by itself, and again after a pause
 //! if nothing was heard. So a watch that is refused, dropped or too old costs a pause and nothing else.
+//!
+//! The one line is read here: kube's `Api::watch` reads lines of any length.
 
 use honey_ports::{CallContext, cluster::ObjectName};
+use kube::api::{Request, WatchEvent, WatchParams};
 use serde_json::Value;
 
-use crate::{cluster::KubeCluster, discovery::segment};
+use crate::cluster::KubeCluster;
 
 /// The server ends a watch by itself after so many seconds: it is dropped long before.
 const SECONDS: u32 = 10;
@@ -31,18 +34,15 @@ async fn heard(
     let _turn = cluster.watching.try_acquire().ok()?;
     let place =
         cluster.discovery.place(&cluster.access, context, &name.api_version, &name.kind).await.ok()??;
-    let path = format!(
-        "{}?watch=true&timeoutSeconds={SECONDS}&resourceVersion={}&fieldSelector={}",
-        place.list(Some(name.namespace.as_deref().unwrap_or("default"))),
-        segment(version),
-        segment(&format!("metadata.name={}", name.name)),
-    );
-    is_change(&cluster.access.first_line(&path).await?).then_some(())
+    let list = Request::new(place.list(Some(name.namespace.as_deref().unwrap_or("default"))));
+    let options = WatchParams::default().timeout(SECONDS).disable_bookmarks();
+    let request = list.watch(&options.fields(&format!("metadata.name={}", name.name)), version).ok()?;
+    is_change(&cluster.access.first_line(request).await?).then_some(())
 }
 
 fn is_change(line: &str) -> bool {
-    serde_json::from_str::<Value>(line)
-        .is_ok_and(|event| event["type"] == "MODIFIED" || event["type"] == "DELETED")
+    let event = serde_json::from_str::<WatchEvent<Value>>(line);
+    matches!(event, Ok(WatchEvent::Modified(_) | WatchEvent::Deleted(_)))
 }
 
 #[cfg(test)]

@@ -1,9 +1,20 @@
-//! Replicas of a workload and the pods that belong to it.
+//! Replicas of a workload and the pods that belong to it; lists.
+//!
+//! The pages of a list are read here: kube's `ObjectList` does not tell how many bytes a page had, and their sum is bounded.
 
 use std::collections::BTreeMap;
 
 use honey_model::{Fault, FaultClass};
 use honey_ports::{CallContext, cluster::ObjectName};
+use k8s_openapi::{
+    api::{batch::v1::Job, core::v1::Pod},
+    apimachinery::pkg::apis::meta::v1::LabelSelector,
+};
+use kube::{
+    Resource,
+    api::ListParams,
+    core::{Request, Selector, SelectorExt as _},
+};
 use serde_json::{Value, json};
 
 use crate::{
@@ -15,10 +26,10 @@ use crate::{
 };
 
 /// So many objects are asked for at a time.
-const PAGE: usize = 500;
+const PAGE: u32 = 500;
 /// So much is read of one list, in pages, objects and bytes. Kubernetes is made for 150 000 pods at most.
 const MOST_PAGES: usize = 1000;
-const MOST_ITEMS: usize = MOST_PAGES * PAGE;
+const MOST_ITEMS: usize = MOST_PAGES * PAGE as usize;
 const LARGEST_LIST: usize = 1 << 30;
 
 /// Sets the replicas through the scale subresource.
@@ -59,13 +70,13 @@ pub(crate) async fn pods_of(
     let path = place.object(name);
     let workload = access.found(context, &Call::get(format!("cannot read {}", show(name)), &path)).await?;
     let namespace = name.namespace.as_deref().unwrap_or("default");
-    let pods = list(access, context, &format!("/api/v1/namespaces/{}/pods", segment(namespace)), "").await?;
-    let selector = workload.as_ref().map(|workload| &workload["spec"]["selector"]);
+    let pods = list_of::<Pod>(access, context, Some(namespace)).await?;
+    let selector = workload.as_ref().and_then(selector_of);
     let runs = if name.kind == "CronJob" { runs(access, context, name).await? } else { BTreeMap::new() };
     let mut sets: BTreeMap<String, bool> = BTreeMap::new();
     let mut own = Vec::new();
     for pod in pods {
-        let is_selected = selector.is_some_and(|selector| selects(selector, &pod["metadata"]["labels"]));
+        let is_selected = selector.as_ref().is_some_and(|selector| selector.matches(&labels(&pod)));
         let is_own = match controller(&pod) {
             Some(("Job", job)) if runs.contains_key(job) => runs[job],
             _ if owned_by_name(&pod, name) => true,
@@ -96,8 +107,7 @@ async fn runs(
     schedule: &ObjectName,
 ) -> Result<BTreeMap<String, bool>, Fault> {
     let namespace = schedule.namespace.as_deref().unwrap_or("default");
-    let path = format!("/apis/batch/v1/namespaces/{}/jobs", segment(namespace));
-    let all = list(access, context, &path, "").await?;
+    let all = list_of::<Job>(access, context, Some(namespace)).await?;
     let named = all.iter().filter_map(|job| {
         Some((job["metadata"]["name"].as_str()?.to_owned(), is_run_of(job, &schedule.name)))
     });
@@ -154,26 +164,23 @@ fn owned_by_name(pod: &Value, name: &ObjectName) -> bool {
     })
 }
 
-/// Whether labels match a `spec.selector`. An empty selector matches nothing here.
-pub(crate) fn selects(selector: &Value, labels: &Value) -> bool {
-    let plain = selector["matchLabels"].as_object();
-    let expressions = selector["matchExpressions"].as_array();
-    if plain.is_none_or(serde_json::Map::is_empty) && expressions.is_none_or(Vec::is_empty) {
-        return false;
-    }
-    plain.into_iter().flatten().all(|(key, value)| labels.get(key) == Some(value))
-        && expressions.into_iter().flatten().all(|expression| {
-            let found = expression["key"].as_str().and_then(|key| labels.get(key));
-            let values = expression["values"].as_array();
-            let listed = found.is_some_and(|label| values.is_some_and(|values| values.contains(label)));
-            match expression["operator"].as_str() {
-                Some("In") => listed,
-                Some("NotIn") => !listed,
-                Some("Exists") => found.is_some(),
-                Some("DoesNotExist") => found.is_none(),
-                _ => false,
-            }
-        })
+/// A workload's `spec.selector`. None where it is empty or invalid: such a one matches nothing here.
+fn selector_of(workload: &Value) -> Option<Selector> {
+    let written: LabelSelector = serde_json::from_value(workload["spec"]["selector"].clone()).ok()?;
+    Selector::try_from(written).ok().filter(|selector| !selector.selects_all())
+}
+
+fn labels(object: &Value) -> BTreeMap<String, String> {
+    serde_json::from_value(object["metadata"]["labels"].clone()).unwrap_or_default()
+}
+
+/// Every object of a built-in kind, as JSON: its type gives only the path.
+pub(crate) async fn list_of<K: Resource<DynamicType = ()>>(
+    access: &Access,
+    context: &CallContext,
+    namespace: Option<&str>,
+) -> Result<Vec<Value>, Fault> {
+    list(access, context, &K::url_path(&(), namespace), "").await
 }
 
 /// Every object of a list, page by page. One that is too long is a fault, never a part of it.
@@ -185,16 +192,12 @@ pub(crate) async fn list(
 ) -> Result<Vec<Value>, Fault> {
     let what = format!("cannot list {}", fault::printable(path));
     let mut items = Vec::new();
-    let mut token = String::new();
+    let mut options = ListParams::default().limit(PAGE);
+    options.label_selector = (!selector.is_empty()).then(|| selector.to_owned());
     let mut bytes = 0_usize;
     for _ in 0..MOST_PAGES {
-        let mut full = format!("{path}?limit={PAGE}");
-        if !selector.is_empty() {
-            full.push_str(&format!("&labelSelector={}", segment(selector)));
-        }
-        if !token.is_empty() {
-            full.push_str(&format!("&continue={}", segment(&token)));
-        }
+        let request = Request::new(path).list(&options).map_err(kube::Error::BuildRequest);
+        let full = request.map_err(|error| fault::from_kube(&what, &error))?.uri().to_string();
         let call = Call::get(what.as_str(), &full);
         let text = access.text(context, &call).await?;
         let mut page = call.parsed(&text)?;
@@ -220,9 +223,9 @@ pub(crate) async fn list(
             }
             items.push(item);
         }
-        page["metadata"]["continue"].as_str().unwrap_or_default().clone_into(&mut token);
-        if token.is_empty() {
-            return Ok(items);
+        match page["metadata"]["continue"].as_str() {
+            None | Some("") => return Ok(items),
+            Some(token) => options = options.continue_token(token),
         }
     }
     Err(fault::too_large(&what, &format!("{MOST_PAGES} pages")))
@@ -230,9 +233,27 @@ pub(crate) async fn list(
 
 #[cfg(test)]
 mod tests {
+    use kube::core::SelectorExt as _;
     use serde_json::{Value, json};
 
-    use super::is_run_of;
+    use super::{is_run_of, labels, selector_of};
+
+    #[test]
+    fn a_selector_that_is_empty_or_invalid_matches_no_pod() {
+        let own = labels(&json!({"metadata": {"labels": {"app": "web"}}}));
+        let by = |operator: &str| json!({"matchExpressions": [{"key": "app", "operator": operator, "values": ["web"]}]});
+        for (written, expected) in [
+            (json!({"matchLabels": {"app": "web"}}), true),
+            (by("In"), true),
+            (by("NotIn"), false),
+            (by("Near"), false),
+            (json!({"matchLabels": {}}), false),
+            (Value::Null, false),
+        ] {
+            let selector = selector_of(&json!({"spec": {"selector": written}}));
+            assert_eq!(selector.is_some_and(|selector| selector.matches(&own)), expected, "{written}");
+        }
+    }
 
     #[test]
     fn a_run_that_outlived_its_schedule_is_still_its() {
