@@ -42,6 +42,7 @@ pub use load::{LoadOptions, Loaded, load};
 pub use scheduled::Scheduled;
 pub use schema::Config;
 pub use suggest::nearest;
+pub use validate::not_an_instance_name;
 
 /// A path of keys as findings name it; odd keys are quoted.
 pub fn path_of(keys: &[&str]) -> String {

@@ -31,6 +31,7 @@ use crate::{
     shape::Finding,
 };
 use findings::{Findings, missing};
+pub use names::not_an_instance_name;
 
 /// Everything that is wrong with a configuration of the right shape.
 pub(crate) fn validate(config: &Config, instance: Option<&str>, built_in: Option<&[String]>) -> Vec<Finding> {

@@ -7,7 +7,7 @@ use std::{
 
 use honey_conformance::Setup;
 use honey_lab::{PluginAccess, VendorSetup, world::SSH_PORT};
-use honey_plugin_pack::{Init, Manifest, Role};
+use honey_plugin_pack::{Artifact, Init, Manifest, Role, SectionError};
 use toml::{Table, Value};
 
 use crate::stand_in::StandIn;
@@ -40,12 +40,23 @@ pub enum FolderError {
     /// The lab has a vendor or plugin of this name.
     #[error("the lab has `{0}` already")]
     NameTaken(String),
+    /// Its instance would be called as the plugin is, and none can be. With the reason.
+    #[error("the lab calls an instance as its plugin, and {0}")]
+    UnusableName(String),
     /// Its conformance.toml, at this path, does not say which objects are machines.
     #[error("{}: no table [vendor.machines] says which objects are machines", .0.display())]
     NoMachines(PathBuf),
     /// This folder has no artifact.
     #[error("the provider in `{}` is not built", .0.display())]
     NotBuilt(PathBuf),
+    /// Its artifact is no plugin.
+    #[error("the artifact of the provider in `{}` is damaged: {error}", folder.display())]
+    Damaged {
+        /// The provider's folder.
+        folder: PathBuf,
+        /// What is wrong with the artifact.
+        error: SectionError,
+    },
 }
 
 /// A provider whose vendor is the stand-in of its conformance.toml. Vendor and instance are called as the plugin is.
@@ -57,8 +68,9 @@ pub struct ProviderFolder {
 }
 
 impl ProviderFolder {
-    /// Reads plugin.toml, init.toml and conformance.toml of a folder, for a lab that has `others`. The plugin does
-    /// not run. Its names stay in memory until the process ends, as the lab takes those of its vendors for constants.
+    /// Reads plugin.toml, init.toml, conformance.toml and the artifact of a folder, for a lab that has `others`. The
+    /// plugin is neither compiled nor run. Its names stay in memory until the process ends, as the lab takes those of
+    /// its vendors for constants.
     ///
     /// # Errors
     /// Each of [`FolderError`].
@@ -71,6 +83,10 @@ impl ProviderFolder {
         if others.iter().any(|other| other.name() == id || other.plugin().plugin == id) {
             return Err(FolderError::NameTaken(id));
         }
+        if let Some(finding) = honey_config::not_an_instance_name(&id) {
+            let rule = finding.help.map(|help| format!(": {help}")).unwrap_or_default();
+            return Err(FolderError::UnusableName(format!("{}{rule}", finding.summary)));
+        }
         let (init_file, setup_file) = (folder.join("init.toml"), folder.join(honey_conformance::FILE));
         let init = parsed(&init_file, |text| Init::parse(text, &manifest))?;
         if init.existing.is_some() {
@@ -80,9 +96,7 @@ impl ProviderFolder {
         if setup.vendor.machines.is_none() {
             return Err(FolderError::NoMachines(setup_file));
         }
-        let Ok(artifact) = folder.join(format!("{id}.wasm")).canonicalize() else {
-            return Err(FolderError::NotBuilt(folder.to_owned()));
-        };
+        let artifact = checked_artifact(folder, &id)?;
 
         let given = manifest.secrets.keys().filter(|name| !setup.without.contains(name));
         let secrets: Vec<&'static str> = given.map(|name| constant(name)).collect();
@@ -115,6 +129,17 @@ impl ProviderFolder {
     pub(crate) fn tables(&self, origin: &str) -> String {
         self.tables.replace(ORIGIN, origin)
     }
+}
+
+/// The absolute path of the folder's artifact, if that can be read as a plugin.
+fn checked_artifact(folder: &Path, id: &str) -> Result<PathBuf, FolderError> {
+    let Ok(path) = folder.join(format!("{id}.wasm")).canonicalize() else {
+        return Err(FolderError::NotBuilt(folder.to_owned()));
+    };
+    let bytes =
+        std::fs::read(&path).map_err(|error| FolderError::Unreadable { path: path.clone(), error })?;
+    Artifact::read(&bytes).map_err(|error| FolderError::Damaged { folder: folder.to_owned(), error })?;
+    Ok(path)
 }
 
 /// The instance of init.toml, with the lab's way to log in; and the user who does.

@@ -3,8 +3,10 @@
 use honey_lab::{Lab, LabOptions, call_log::Event};
 use honey_lab_testing::send;
 use honey_lab_vendors::{FolderError, ProviderFolder, all, configuration_with};
+use honey_plugin_pack::sections;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use wasm_encoder::{Component, CustomSection};
 
 const MANIFEST: &str =
     "id = \"acme\"\nversion = \"1.0.0\"\nrole = \"provider\"\ninterface = \"0.1\"\n[secrets.token]\n";
@@ -41,12 +43,22 @@ set = { status = "${body.to}" }
 /// A provider's folder, in whose files one text is replaced.
 fn folder(from: &str, to: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
-    for (name, text) in
-        [("plugin.toml", MANIFEST), ("init.toml", INIT), ("conformance.toml", SETUP), ("acme.wasm", "")]
-    {
+    for (name, text) in [("plugin.toml", MANIFEST), ("init.toml", INIT), ("conformance.toml", SETUP)] {
         std::fs::write(folder.path().join(name), text.replace(from, to)).expect("a file");
     }
+    std::fs::write(folder.path().join("acme.wasm"), artifact()).expect("a file");
     folder
+}
+
+/// A component that describes itself as a plugin does, and has no code.
+fn artifact() -> Vec<u8> {
+    let mut component = Component::new();
+    for (name, text) in
+        [(sections::INTERFACE, "0.1"), (sections::MANIFEST, MANIFEST), (sections::KINDS, "[]")]
+    {
+        component.section(&CustomSection { name: name.into(), data: text.as_bytes().into() });
+    }
+    component.finish()
 }
 
 async fn lab() -> (Lab, ProviderFolder) {
@@ -126,4 +138,29 @@ fn a_folder_that_cannot_take_part_is_refused() {
     }
     assert!(matches!(refused("machines =", "# machines ="), FolderError::NoMachines(_)));
     assert!(matches!(refused("id = \"acme\"", "id = \"unbuilt\""), FolderError::NotBuilt(_)));
+}
+
+#[test]
+fn a_damaged_artifact_is_refused() {
+    let (folder, whole) = (folder("", ""), artifact());
+    let cut = whole[..whole.len() - 1].to_vec();
+    for bytes in [Vec::new(), b"no plugin".to_vec(), cut, Component::new().finish()] {
+        std::fs::write(folder.path().join("acme.wasm"), bytes).expect("a file");
+        let error = ProviderFolder::read(folder.path(), &[]).expect_err("it is damaged");
+        assert!(matches!(error, FolderError::Damaged { .. }), "{error}");
+    }
+}
+
+#[test]
+fn an_id_that_no_instance_can_have_is_refused() {
+    for (id, why) in [
+        ("dns", "cannot be called `dns`"),
+        ("shared", "cannot be called `shared`"),
+        ("honey", "cannot be called `honey`"),
+        ("longer-than-an-instance", "at most 20 characters"),
+    ] {
+        let folder = folder("id = \"acme\"", &format!("id = \"{id}\""));
+        let error = ProviderFolder::read(folder.path(), &[]).expect_err(id);
+        assert!(matches!(&error, FolderError::UnusableName(text) if text.contains(why)), "{error}");
+    }
 }

@@ -22,13 +22,8 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
         findings.value(path::of(&["project", "name"]), diagnostic);
     }
     for name in config.instances.keys() {
-        let at = path::of(&["instances", name]);
-        if ["shared", "dns", "honey"].contains(&name.as_str()) {
-            let summary =
-                format!("an instance cannot be called `{name}`: addresses of other things begin so");
-            findings.key(at, Diagnostic::error(codes::UNUSABLE_NAME, summary));
-        } else if let Some(diagnostic) = not_a_label(name, 20, "instance") {
-            findings.key(at, diagnostic);
+        if let Some(diagnostic) = not_an_instance_name(name) {
+            findings.key(path::of(&["instances", name]), diagnostic);
         }
     }
     for (table, keys) in [
@@ -61,6 +56,15 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
     }
     dns(config, findings);
     stack(config, findings);
+}
+
+/// Why no instance can have this name; none where one can.
+pub fn not_an_instance_name(name: &str) -> Option<Diagnostic> {
+    if ["shared", "dns", "honey"].contains(&name) {
+        let summary = format!("an instance cannot be called `{name}`: addresses of other things begin so");
+        return Some(Diagnostic::error(codes::UNUSABLE_NAME, summary));
+    }
+    not_a_label(name, 20, "instance")
 }
 
 fn not_a_reference(what: &str, text: &str, error: &ReferenceError) -> Diagnostic {

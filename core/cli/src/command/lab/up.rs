@@ -234,11 +234,17 @@ fn unusable(error: &FolderError) -> Failure {
         FolderError::NameTaken(_) => {
             "name each folder once; for another id, change it in plugin.toml and init.toml and build the plugin again"
         }
+        FolderError::UnusableName(_) => {
+            "change the id in plugin.toml and init.toml, and build the plugin again"
+        }
         FolderError::NoMachines(_) => {
             "add [vendor.machines] with collection = \"NAME\", and write ${address} \
             where that collection has a machine's address; PLUGIN-GUIDE.md has an example"
         }
         FolderError::NotBuilt(folder) => &format!("`honey plugin build {}` builds it", word(folder)),
+        FolderError::Damaged { folder, .. } => {
+            &format!("`honey plugin build {}` builds it again", word(folder))
+        }
     };
     Failure::usage(Diagnostic::error(codes::PLUGIN_NOT_TESTABLE, summary).with_help(help))
 }
