@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use honey_plugin_pack::from_toml;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -158,8 +159,7 @@ impl Setup {
     /// When the text is no such TOML, a kind has two examples, it names a check or collection that
     /// is not there, or its machines have no address.
     pub fn parse(text: &str) -> Result<Self, SetupError> {
-        let setup: Self = toml::from_str(text)
-            .map_err(|error| SetupError::Wrong(error.to_string().trim_end().to_owned()))?;
+        let setup: Self = from_toml(text).map_err(SetupError::Wrong)?;
         for (at, example) in setup.examples.iter().enumerate() {
             if setup.examples[..at].iter().any(|earlier| earlier.kind == example.kind) {
                 return Err(SetupError::Wrong(format!("the kind `{}` has two examples", example.kind)));

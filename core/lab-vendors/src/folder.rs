@@ -7,7 +7,7 @@ use std::{
 
 use honey_conformance::Setup;
 use honey_lab::{PluginAccess, VendorSetup, world::SSH_PORT};
-use honey_plugin_pack::{Artifact, Init, Manifest, Role, SectionError};
+use honey_plugin_pack::{Artifact, Init, Manifest, Role, SectionError, from_toml};
 use toml::{Table, Value};
 
 use crate::stand_in::StandIn;
@@ -143,8 +143,8 @@ fn checked_artifact(folder: &Path, id: &str) -> Result<PathBuf, FolderError> {
 }
 
 /// The instance of init.toml, with the lab's way to log in; and the user who does.
-fn instance_table(init: &Init, id: &str) -> Result<(Table, String), toml::de::Error> {
-    let written: Table = init.filled(&init.instance, &[]).replace("@INSTANCE@", id).parse()?;
+fn instance_table(init: &Init, id: &str) -> Result<(Table, String), String> {
+    let written: Table = from_toml(&init.filled(&init.instance, &[]).replace("@INSTANCE@", id))?;
     let instance = written.get("instances").and_then(|all| all.get(id)?.as_table());
     let mut instance = instance.cloned().unwrap_or_default();
     let user = instance.get("ssh").and_then(|ssh| ssh.get("user")?.as_str()).unwrap_or("root").to_owned();
@@ -158,14 +158,9 @@ fn instance_table(init: &Init, id: &str) -> Result<(Table, String), toml::de::Er
 }
 
 /// The plugin's lines of init.toml, with the settings of conformance.toml over theirs. It may reach its stand-in alone.
-fn plugin_table(
-    init: &Init,
-    setup: &Setup,
-    access: PluginAccess,
-    artifact: &Path,
-) -> Result<Table, toml::de::Error> {
+fn plugin_table(init: &Init, setup: &Setup, access: PluginAccess, artifact: &Path) -> Result<Table, String> {
     let id = access.plugin;
-    let mut plugin: Table = init.filled(&init.plugin, &[]).replace("@INSTANCE@", id).parse()?;
+    let mut plugin: Table = from_toml(&init.filled(&init.plugin, &[]).replace("@INSTANCE@", id))?;
     let mut settings = plugin.get("settings").and_then(Value::as_table).cloned().unwrap_or_default();
     // They were read from TOML: only where there are none are they no table.
     settings.extend(Table::try_from(&setup.settings).unwrap_or_default());

@@ -164,3 +164,16 @@ fn an_id_that_no_instance_can_have_is_refused() {
         assert!(matches!(&error, FolderError::UnusableName(text) if text.contains(why)), "{error}");
     }
 }
+
+#[test]
+fn a_mistake_in_a_file_is_named_by_line_and_column() {
+    for (from, to, place) in [
+        ("version = \"1.0.0\"", "version = 1", "plugin.toml: line 2, column 11: invalid type"),
+        ("about =", "unknown =", "init.toml: line 2, column 1: unknown field `unknown`"),
+        ("base = \"/v1\"", "base = 1", "conformance.toml: line 5, column 8: invalid type"),
+        ("machine =", "plugin =", "init.toml: in the text of `instance`: line 3, column 1: duplicate key"),
+    ] {
+        let error = ProviderFolder::read(folder(from, to).path(), &[]).expect_err(to).to_string();
+        assert!(error.contains(place) && !error.contains('\n'), "{error}");
+    }
+}

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use crate::{Manifest, ManifestError};
+use crate::{Manifest, ManifestError, syntax::from_toml};
 
 /// No text of it is longer.
 const LONGEST: usize = 4000;
@@ -95,8 +95,7 @@ impl Init {
     /// # Errors
     /// An unknown or missing key, and texts that would write anything but the provider's own tables.
     pub fn parse(text: &str, manifest: &Manifest) -> Result<Self, ManifestError> {
-        let init: Self = toml::from_str(text)
-            .map_err(|error| ManifestError::Syntax(error.to_string().trim_end().to_owned()))?;
+        let init: Self = from_toml(text).map_err(ManifestError::Syntax)?;
         init.check(manifest)?;
         Ok(init)
     }

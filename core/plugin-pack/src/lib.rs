@@ -8,8 +8,10 @@ pub mod componentize;
 pub mod init;
 pub mod manifest;
 pub mod sections;
+mod syntax;
 
 pub use componentize::{PackError, componentize, componentize_with};
 pub use init::Init;
 pub use manifest::{Limits, Manifest, ManifestError, Rate, Role, SecretUse};
 pub use sections::{Artifact, SectionError};
+pub use syntax::from_toml;

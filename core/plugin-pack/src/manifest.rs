@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::syntax::from_toml;
+
 /// Why a manifest is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
@@ -171,8 +173,7 @@ impl Manifest {
     /// # Errors
     /// Where it is no TOML of this form, or a value is out of its range.
     pub fn parse(text: &str) -> Result<Self, ManifestError> {
-        let manifest: Self = toml::from_str(text)
-            .map_err(|error| ManifestError::Syntax(error.to_string().trim_end().to_owned()))?;
+        let manifest: Self = from_toml(text).map_err(ManifestError::Syntax)?;
         manifest.check()?;
         Ok(manifest)
     }
