@@ -21,11 +21,20 @@ pub struct StateSettings {
 
 impl Default for StateSettings {
     fn default() -> Self {
-        Self { directory: ".honey".to_owned(), keep: 20, bucket: None, postgres: None, keys: None }
+        Self {
+            directory: Self::DEFAULT_DIRECTORY.to_owned(),
+            keep: 20,
+            bucket: None,
+            postgres: None,
+            keys: None,
+        }
     }
 }
 
 impl StateSettings {
+    /// The `directory` of a configuration that names none.
+    pub const DEFAULT_DIRECTORY: &str = ".honey";
+
     /// Whether several operators share it.
     pub fn is_shared(&self) -> bool {
         self.bucket.is_some() || self.postgres.is_some()

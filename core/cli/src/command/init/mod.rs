@@ -22,6 +22,7 @@ use std::{
 };
 
 use clap::Args;
+use honey_config::schema::StateSettings;
 use honey_flow::stack::proposal::{Proposal, StackContext, propose};
 use honey_model::{Diagnostic, Digest, Offer, codes};
 use honey_plugin_pack::init::Token;
@@ -89,7 +90,7 @@ const STACK: &str = include_str!("../../../assets/init/stack.toml");
 /// Where `ssh-keygen` puts a key.
 const USUAL_KEY: &str = "~/.ssh/id_ed25519.pub";
 /// Where the state of a project is that has a folder for itself.
-const STATE: &str = ".honey";
+const STATE: &str = StateSettings::DEFAULT_DIRECTORY;
 /// Characters of a project's name.
 const LONGEST: usize = 40;
 /// How many servers a cluster can have.

@@ -12,6 +12,7 @@ use std::{
 };
 
 use clap::Args;
+use honey_config::schema::StateSettings;
 use honey_lab::{Lab, LabOptions, VendorSetup};
 use honey_lab_vendors::{FolderError, ProviderFolder};
 use honey_model::{Diagnostic, codes};
@@ -181,7 +182,7 @@ async fn wait(display_path: &Path, folder: &Path, mut child: Child) -> Result<Va
 /// What an earlier lab has left in the folder that the operator should know of.
 fn leftovers(folder: &Path) -> Vec<String> {
     // Nobody is advised to remove it: it may be that of a real project, whose configuration has another name.
-    let state = Some(folder.join(".honey")).filter(|state| state.exists()).map(|state| {
+    let state = Some(folder.join(StateSettings::DEFAULT_DIRECTORY)).filter(|state| state.exists()).map(|state| {
         format!(
             "this lab starts empty, and the state in {} is older: `honey lab up --directory NEW-FOLDER` begins anew",
             state.display()
@@ -271,5 +272,25 @@ fn factor(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(factor) if (0.0..=1000.0).contains(&factor) => Ok(factor),
         _ => Err("a number from 0 to 1000".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use honey_config::schema::StateSettings;
+
+    use super::leftovers;
+
+    #[test]
+    fn a_state_in_the_default_directory_is_noted() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(leftovers(folder.path()).is_empty());
+        let state = folder.path().join(StateSettings::default().directory);
+        std::fs::create_dir(&state).unwrap();
+        let notes = leftovers(folder.path());
+        assert!(
+            matches!(notes.as_slice(), [note] if note.contains(&state.display().to_string())),
+            "{notes:?}"
+        );
     }
 }
