@@ -99,7 +99,7 @@ pub async fn desired(
     let stack::Rendered { objects, mut kept, new_jobs, mut diagnostics } =
         stack::render(session, &request).await?;
     diagnostics.extend(Box::pin(image::at_risk::check(session, state)).await);
-    let scopes = scopes(session, instance, objects.as_ref()).await?;
+    let scopes = scopes(session, instance, state, objects.as_ref()).await;
     let sizes = size::choose(session, instance, state).await?;
     let answers = Answers {
         ssh_public_key: key.as_deref(),

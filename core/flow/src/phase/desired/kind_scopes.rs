@@ -6,23 +6,21 @@ use std::collections::BTreeSet;
 
 use honey_lowering::{Scopes, StackObjects, kubeconfig_address, kubeconfig_secret};
 use honey_model::{
-    Fault,
+    State,
     kubernetes::{group_of, namespaced},
 };
 use serde_json::Value;
 
 use crate::Session;
 
-/// The answers, by group and kind. A kind that nobody knows yet is left out.
-///
-/// # Errors
-/// Where the cluster's access cannot be read. A cluster that does not answer is no error here: what
-/// reads the objects tells it, with each of them.
+/// The answers, by group and kind. A kind that nobody knows yet is left out. A cluster that does not answer is no error here:
+/// what reads the objects tells it, with each of them.
 pub(crate) async fn scopes(
     session: &Session,
     instance: &str,
+    state: &State,
     stack: Option<&StackObjects>,
-) -> Result<Scopes, Fault> {
+) -> Scopes {
     let objects: Vec<&Value> =
         stack.into_iter().flat_map(|stack| &stack.objects).map(|entry| &entry.object).collect();
     let mut scopes: Scopes = objects.iter().copied().filter_map(defined).collect();
@@ -32,13 +30,13 @@ pub(crate) async fn scopes(
         .filter(|(version, kind)| namespaced(group_of(version), kind).is_none())
         .filter(|(version, kind)| !scopes.contains_key(&(group_of(version).to_owned(), (*kind).to_owned())))
         .collect();
-    let built = session.state().await?.resources.contains_key(&kubeconfig_address(instance));
+    let built = state.resources.contains_key(&kubeconfig_address(instance));
     if unknown.is_empty() || !built {
-        return Ok(scopes);
+        return scopes;
     }
     let context = session.reading(&kubeconfig_address(instance));
     let Ok(cluster) = session.own.connections.cluster(&context, &kubeconfig_secret(instance)).await else {
-        return Ok(scopes);
+        return scopes;
     };
     for (version, kind) in unknown {
         match cluster.namespaced(&context, version, kind).await {
@@ -49,7 +47,7 @@ pub(crate) async fn scopes(
             Err(_) => break,
         }
     }
-    Ok(scopes)
+    scopes
 }
 
 /// What a definition of the stack says of its own kind.
