@@ -1,8 +1,8 @@
 //! Pods on their way out: by eviction, which disruption budgets may refuse for
 //! now, or off the API at once where their machine is known to be dead.
 //!
-//! The body is written here, so that the uid is checked with every kube that Cargo.toml admits: the request of 5.0 names the
-//! options in a way that the API does not read.
+//! The body is written here, so that the check of the uid rests on no version of kube: the request of 5.0 named the options in
+//! a way that the API does not read, and evicted whichever pod had the name.
 
 use honey_model::{Fault, FaultClass, codes, text::visible};
 use honey_ports::{
