@@ -156,6 +156,7 @@ fn an_id_that_no_instance_can_have_is_refused() {
     for (id, why) in [
         ("dns", "cannot be called `dns`"),
         ("shared", "cannot be called `shared`"),
+        ("values", "cannot be called `values`"),
         ("honey", "cannot be called `honey`"),
         ("longer-than-an-instance", "at most 20 characters"),
     ] {

@@ -7,11 +7,14 @@ use serde::{Deserialize, Serialize, Serializer};
 /// A `/`-separated path such as `ovh/machine/node-1` or
 /// `ovh/kube/honeydue/Deployment/api`. Cheap to clone.
 ///
-/// The first segment is the scope: an instance's name, or `shared` or `dns`
-/// for what several instances use.
+/// The first segment is the scope: an instance's name, or one of [`COMMON_SCOPES`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Address(Arc<str>);
+
+/// The scopes of what belongs to no one instance. No instance may have such a name: a run for another one would cover its
+/// resources, and delete them as no longer configured.
+pub const COMMON_SCOPES: [&str; 3] = ["shared", "dns", "values"];
 
 /// The second segment of the addresses of a cluster's objects: `INSTANCE/kube/NAMESPACE/KIND/NAME`.
 pub const IN_CLUSTER: &str = "kube";

@@ -29,7 +29,7 @@ pub mod state;
 pub mod text;
 pub mod value;
 
-pub use address::Address;
+pub use address::{Address, COMMON_SCOPES};
 pub use alarm::Alarm;
 pub use check::{Check, Outcome, StandbyReadiness};
 pub use code::Code;

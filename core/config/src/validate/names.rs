@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use honey_model::{
-    Diagnostic, ImageReference, SecretName, codes,
+    COMMON_SCOPES, Diagnostic, ImageReference, SecretName, codes,
     image::{Host, ReferenceError},
     kubernetes::is_data_key,
     text::visible,
@@ -60,7 +60,7 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
 
 /// Why no instance can have this name; none where one can.
 pub fn not_an_instance_name(name: &str) -> Option<Diagnostic> {
-    if ["shared", "dns", "honey"].contains(&name) {
+    if COMMON_SCOPES.contains(&name) || name == "honey" {
         let summary = format!("an instance cannot be called `{name}`: addresses of other things begin so");
         return Some(Diagnostic::error(codes::UNUSABLE_NAME, summary));
     }

@@ -14,6 +14,14 @@ fn rules_for_the_cluster_hold_for_every_instance() {
 }
 
 #[test]
+fn no_instance_is_called_as_a_scope_that_the_runs_of_others_cover() {
+    for name in ["shared", "dns", "values"] {
+        let found = bad(SAMPLE.replace("[instances.ovh", &format!("[instances.{name}")), |_| {});
+        assert!(found.contains(&format!("an instance cannot be called `{name}`")), "{found}");
+    }
+}
+
+#[test]
 fn a_key_of_a_kubernetes_secret_is_a_file_name() {
     let data = "[stack.secrets.honeydue-secrets.data]";
     let refused = bad(with(data, "\"conf.d/app.conf\" = \"x\""), |_| {});

@@ -95,7 +95,12 @@ async fn instances(
 ) -> BTreeMap<String, InstanceStatus> {
     let mut names: BTreeSet<String> = session.config.instances.keys().cloned().collect();
     names.extend(
-        state.resources.keys().map(|address| address.scope().to_owned()).filter(|scope| !is_common(scope)),
+        state
+            .resources
+            .keys()
+            .map(honey_model::Address::scope)
+            .filter(|scope| !honey_model::COMMON_SCOPES.contains(scope))
+            .map(str::to_owned),
     );
     let observations = names.into_iter().map(|name| {
         let configured = nodes(&name).map_or(0, |nodes| nodes as usize);
@@ -164,8 +169,4 @@ async fn unfinished(session: &Session) -> Result<Option<Unfinished>, FlowError> 
         false => Some(ending(session.ports.store.as_ref(), &run).await),
     };
     Ok(Some(Unfinished { run, ending, at_work }))
-}
-
-fn is_common(scope: &str) -> bool {
-    matches!(scope, "shared" | "dns" | "values")
 }
