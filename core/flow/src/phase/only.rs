@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use honey_lowering::spec::{FIREWALL, LEASE_PROGRAM};
 use honey_model::{
-    Active, Address, Desired, Diagnostic, MACHINE, Resource, State, address::IN_CLUSTER, codes, kube_object,
-    value,
+    Active, Address, Desired, Diagnostic, Digest, MACHINE, Resource, State, address::IN_CLUSTER, codes,
+    kube_object, value,
 };
 use honey_plan::{Part, Selection};
 use honey_rules::{
@@ -68,19 +68,22 @@ pub(crate) async fn wanted(
     // Without a stack nothing is asked for beforehand but what a firewall needs.
     while session.config.stack.is_some() {
         // What is wrong with the stack is reported by the rendering that everybody gets.
-        let Ok(wanted) = request.with_stand_ins(&images, 1, &renditions).await else { break };
-        let part = part(&wanted);
-        let needed = images_of(&wanted.desired, &part);
+        let Ok(first) = request.with_stand_ins(&images, 2, &renditions).await else { break };
+        let first_part = part(&first);
+        let needed = images_of(&first.desired, &first_part);
         if !needed.is_empty() {
             images.extend(needed);
             continue;
         }
-        if request.names_unwanted(selection, &wanted) {
+        if request.names_unwanted(selection, &first) {
             break;
         }
-        let Ok(other) = request.with_stand_ins(&images, 2, &renditions).await else { break };
-        let same = |address| wanted.desired.resources.get(address) == other.desired.resources.get(address);
-        if part.observed().iter().all(same) {
+        let digest = digest_of(&first.desired, &first_part);
+        // Two desired states at once would be the peak of a run's memory.
+        drop(first);
+        let Ok(wanted) = request.with_stand_ins(&images, 1, &renditions).await else { break };
+        let part = part(&wanted);
+        if digest_of(&wanted.desired, &part) == digest {
             return Ok((wanted, part));
         }
         break;
@@ -128,6 +131,12 @@ impl Request<'_> {
         !selection.unknown(desired.keys()).is_empty()
             || recorded.clone().any(|address| !desired.contains_key(address))
     }
+}
+
+/// Of all that a part observes, as it is wanted.
+fn digest_of(desired: &Desired, part: &Part) -> Digest {
+    let observed = part.observed().iter().map(|address| (address, desired.resources.get(address)));
+    Digest::of(&observed.collect::<Vec<_>>())
 }
 
 /// Vendors' firewalls whose machines are all named: those are not left without them.
