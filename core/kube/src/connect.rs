@@ -69,7 +69,10 @@ fn unusable(why: impl std::fmt::Display) -> Fault {
 }
 
 /// Reads the text and builds a client for each server. Contacts nobody yet.
-async fn connect(kubeconfig: &Secret, secrets: Option<Arc<dyn Secrets>>) -> Result<KubeCluster, Fault> {
+pub(crate) async fn connect(
+    kubeconfig: &Secret,
+    secrets: Option<Arc<dyn Secrets>>,
+) -> Result<KubeCluster, Fault> {
     install_provider();
     let text = kubeconfig.expose_str().ok_or_else(|| unusable("it is not text"))?;
     // A parser's message may quote the text, which holds keys.

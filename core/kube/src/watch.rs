@@ -47,7 +47,39 @@ fn is_change(line: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::is_change;
+    use std::net::Ipv4Addr;
+
+    use honey_lab::kube::{ClusterOptions, SimulatedCluster};
+    use honey_model::Secret;
+    use honey_ports::cluster::{Cluster as _, ObjectName};
+    use serde_json::json;
+
+    use super::{heard, is_change};
+    use crate::connect::connect;
+
+    /// Nothing else shows a watch that never works: every wait would only take longer.
+    #[tokio::test]
+    async fn a_change_since_a_version_is_heard() {
+        let lab = SimulatedCluster::create(&ClusterOptions::default()).unwrap();
+        let at = lab.serve_on((Ipv4Addr::LOCALHOST, 0).into(), &[]).await.unwrap();
+        let kubeconfig = Secret::new(lab.kubeconfig_yaml(&format!("https://{at}")));
+        let cluster = connect(&kubeconfig, None).await.unwrap();
+        let context = honey_fakes::context(&["north", "kube"]);
+        let settings = |level: &str| {
+            let metadata = json!({ "name": "settings", "namespace": "default" });
+            json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": { "level": level } })
+        };
+        let before = cluster.apply(&context, &settings("info"), false).await.unwrap();
+        cluster.apply(&context, &settings("debug"), false).await.unwrap();
+        let name = ObjectName {
+            api_version: "v1".into(),
+            kind: "ConfigMap".into(),
+            namespace: Some("default".into()),
+            name: "settings".into(),
+        };
+        let version = before["metadata"]["resourceVersion"].as_str();
+        assert_eq!(heard(&cluster, &context, &name, version).await, Some(()));
+    }
 
     #[test]
     fn a_watch_that_ends_or_is_too_old_wakes_nobody() {
