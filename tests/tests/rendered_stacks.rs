@@ -1,5 +1,8 @@
 //! Stacks rendered by the operator's own kustomize and helm.
 
+mod chart_secrets;
+mod releases;
+
 use std::{
     env,
     ffi::OsString,
@@ -106,6 +109,29 @@ fn path() -> OsString {
     let own = env::var_os("PATH").unwrap_or_default();
     env::join_paths(honey_test_services::renderers().unwrap().into_iter().chain(env::split_paths(&own)))
         .unwrap()
+}
+
+/// Returns a project on one server whose stack is a chart with these templates, in the namespace `shop`.
+fn chart_project(templates: &[(&str, &str)]) -> Scene {
+    let scene = Scene::start();
+    write(scene.directory(), &[("chart/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n")]);
+    write(&scene.directory().join("chart/templates"), templates);
+    scene.edit("servers = 3", "servers = 1");
+    set_values(&scene, &json!({}));
+    scene
+}
+
+fn set_values(scene: &Scene, values: &Value) {
+    set_stack(
+        scene,
+        &json!({"source": "chart", "namespace": "shop", "release": "shop", "parameters": values}),
+    );
+}
+
+/// Returns an object of the namespace `shop`, or `null`.
+fn live(scene: &Scene, group: &str, plural: &str, name: &str) -> Value {
+    let is_match = |one: &Value| one["metadata"]["namespace"] == "shop" && one["metadata"]["name"] == name;
+    scene.cluster("hetzner").objects(group, plural).into_iter().find(is_match).unwrap_or_default()
 }
 
 fn run_honey(scene: &Scene, arguments: &[&str]) -> RunOutput {

@@ -16,6 +16,7 @@ use honey_connections::resolve_path;
 use crate::{
     command::{self, Command},
     global::Global,
+    unknown_flag,
 };
 
 /// Build k3s clusters on any VPS host, deploy a stack, and move traffic between clusters.
@@ -65,7 +66,9 @@ impl Arguments {
 
     fn parse_full(argv: &[OsString]) -> Result<Self, clap::Error> {
         let mut line = expand_home_in_paths(Self::command());
-        let mut found = line.try_get_matches_from_mut(argv)?;
+        let mut found = line
+            .try_get_matches_from_mut(argv)
+            .map_err(|error| unknown_flag::advise(error, &mut line, argv))?;
         Self::from_arg_matches_mut(&mut found).map_err(|error| error.format(&mut line))
     }
 }

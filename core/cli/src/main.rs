@@ -12,6 +12,8 @@ mod failure;
 mod formatting;
 mod global;
 mod interrupt;
+#[cfg(not(feature = "lab"))]
+mod lab_program;
 mod logging;
 mod nearest;
 mod panic;
@@ -19,6 +21,7 @@ mod plan_file;
 mod private_file;
 #[cfg(all(test, feature = "lab"))]
 mod releases;
+mod unknown_flag;
 mod wire;
 
 use std::process::ExitCode;
@@ -32,7 +35,10 @@ fn main() -> ExitCode {
     allocator::configure();
     panic::install();
     let argv: Vec<_> = std::env::args_os().collect();
-    let arguments = match Arguments::read(&argv) {
+    let parsed = Arguments::read(&argv);
+    #[cfg(not(feature = "lab"))]
+    lab_program::forward(&parsed, &argv);
+    let arguments = match parsed {
         Ok(arguments) => arguments,
         Err(error) => return failure::report_argument_error(&error).into(),
     };

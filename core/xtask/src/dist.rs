@@ -56,7 +56,15 @@ impl Architecture {
     }
 }
 
-/// Builds the release files. `binary_bytes` in the JSON output is the size of the largest binary.
+/// The two programs of a release.
+struct Programs {
+    /// honey without the lab.
+    honey: PathBuf,
+    /// honey with the lab, to which the first forwards the lab's commands.
+    lab: PathBuf,
+}
+
+/// Builds the release files. `binary_bytes` in the JSON output is the size of the largest `bin/honey`.
 pub(crate) fn run_command(arguments: &Arguments) -> Result<(), TaskError> {
     setup::ensure_for_dist()?;
     build_embedded()?;
@@ -67,13 +75,14 @@ pub(crate) fn run_command(arguments: &Arguments) -> Result<(), TaskError> {
     // Man pages and completions come from a honey that runs on this machine.
     let host = (std::env::consts::OS, std::env::consts::ARCH);
     let native = binaries.iter().find(|((_, rust), _)| host == ("linux", *rust));
-    let generator = native.map_or_else(|| build_honey(false), |(_, binary)| Ok(binary.clone()))?;
+    let generator = native.map_or_else(|| build_honey(false), |(_, programs)| Ok(programs.lab.clone()))?;
     let directory = target_directory().join("release-files");
     let _ = fs::remove_dir_all(&directory);
     let (mut files, mut binary_bytes) = (Vec::new(), 0);
-    for ((architecture, _), binary) in &binaries {
+    for ((architecture, _), programs) in &binaries {
+        let binary = &programs.honey;
         binary_bytes = binary_bytes.max(binary.metadata().map_err(TaskError::at(binary))?.len());
-        files.extend(package(binary, &generator, architecture, &directory)?);
+        files.extend(package(programs, &generator, architecture, &directory)?);
     }
     files.push(write_checksums(&files, &directory)?);
     if arguments.json {
@@ -86,24 +95,31 @@ pub(crate) fn run_command(arguments: &Arguments) -> Result<(), TaskError> {
     Ok(())
 }
 
-fn compile(architecture: Architecture) -> Result<PathBuf, TaskError> {
+fn compile(architecture: Architecture) -> Result<Programs, TaskError> {
     let target = format!("{}-unknown-linux-gnu", architecture.names().1);
-    let mut build = cross::command("zigbuild", &format!("{target}.{GLIBC}"))?;
-    build.args(["--profile", "dist"]);
-    run(build)?;
-    Ok(target_directory().join(target).join("dist/honey"))
+    let build = |features: &[&str]| {
+        let mut build = cross::command("zigbuild", &format!("{target}.{GLIBC}"))?;
+        build.args(["--profile", "dist"]).args(features);
+        run(build)
+    };
+    let honey = target_directory().join(&target).join("dist/honey");
+    let lab = honey.with_file_name("honey-lab");
+    build(&[])?;
+    fs::copy(&honey, &lab).map_err(TaskError::at(&lab))?;
+    build(&["--no-default-features"])?;
+    Ok(Programs { honey, lab })
 }
 
-/// Writes the archive and the Debian package of `binary` to `directory`, and returns their paths.
+/// Writes the archive and the Debian package of `programs` to `directory`, and returns their paths.
 fn package(
-    binary: &Path,
+    programs: &Programs,
     generator: &Path,
     architecture: &str,
     directory: &Path,
 ) -> Result<[PathBuf; 2], TaskError> {
     let staging = tempfile::tempdir().map_err(TaskError::at(std::env::temp_dir()))?;
     let prefix = staging.path().join("usr");
-    stage(binary, generator, &prefix)?;
+    stage(programs, generator, &prefix)?;
     write(&staging.path().join("DEBIAN/control"), control_file(architecture).as_bytes())?;
     // Modes must not depend on the builder's umask.
     let mut chmod = Command::new("chmod");
@@ -127,12 +143,15 @@ fn package(
     Ok([archive, deb])
 }
 
-/// Installs the binary, man pages, completions and licence below `prefix`.
-fn stage(binary: &Path, generator: &Path, prefix: &Path) -> Result<(), TaskError> {
+/// Installs the programs, man pages, completions and licence below `prefix`.
+fn stage(programs: &Programs, generator: &Path, prefix: &Path) -> Result<(), TaskError> {
     let copy = |from: &Path, to: &str| write(&prefix.join(to), &fs::read(from).map_err(TaskError::at(from))?);
-    copy(binary, "bin/honey")?;
-    let installed = prefix.join("bin/honey");
-    fs::set_permissions(&installed, fs::Permissions::from_mode(0o755)).map_err(TaskError::at(installed))?;
+    for (program, path) in [(&programs.honey, "bin/honey"), (&programs.lab, "lib/honey/honey-lab")] {
+        copy(program, path)?;
+        let installed = prefix.join(path);
+        fs::set_permissions(&installed, fs::Permissions::from_mode(0o755))
+            .map_err(TaskError::at(installed))?;
+    }
     copy(&root().join("LICENSE"), "share/doc/honey/copyright")?;
     copy(&root().join("README.md"), "share/doc/honey/README.md")?;
     let mut man = Command::new(generator);
@@ -196,7 +215,8 @@ mod tests {
             if [ "$1" = man ]; then mkdir -p "$3" && echo page >"$3/honey.1"; else echo "$*"; fi"#;
         shell(&format!("cat >honey <<'END'\n{stub}\nEND\nchmod 700 honey"), directory);
         let honey = directory.join("honey");
-        let files = package(&honey, &honey, "arm64", directory).unwrap();
+        let programs = Programs { honey: honey.clone(), lab: honey.clone() };
+        let files = package(&programs, &honey, "arm64", directory).unwrap();
         write_checksums(&files, directory).unwrap();
 
         assert_eq!(shell("sha256sum --check SHA256SUMS", directory).matches(": OK").count(), 2);
@@ -208,8 +228,11 @@ mod tests {
         shell("diff -r tar deb/usr && test -s tar/share/man/man1/honey.1", directory);
         assert_eq!(shell("cat tar/share/zsh/vendor-completions/_honey", directory), "completions zsh\n");
         assert_eq!(
-            shell("stat -c %a deb/usr/bin/honey deb/usr/share/doc/honey/copyright", directory),
-            "755\n644\n"
+            shell(
+                "stat -c %a deb/usr/bin/honey deb/usr/lib/honey/honey-lab deb/usr/share/doc/honey/copyright",
+                directory
+            ),
+            "755\n755\n644\n"
         );
     }
 }

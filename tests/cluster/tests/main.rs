@@ -23,6 +23,8 @@ mod everyday;
 #[cfg(feature = "cluster")]
 mod faults;
 #[cfg(feature = "cluster")]
+mod helm;
+#[cfg(feature = "cluster")]
 mod k3s_stand_in;
 #[cfg(feature = "cluster")]
 mod parity;

@@ -36,6 +36,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             context.output.show(|_| human(), &list)?;
         }
         Some(code) => {
+            let code = &code.parse::<u16>().map_or_else(|_| code.clone(), |number| format!("HNY{number:04}"));
             let page = codes::page(code).ok_or_else(|| unknown(code))?;
             let document = json!({ "code": code.to_uppercase(), "title": title(page), "page": page });
             context.output.show(|_| page.trim_start_matches("# ").to_owned(), &document)?;

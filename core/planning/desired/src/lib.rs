@@ -49,7 +49,7 @@ pub use parameters::{
 };
 pub use recorded::{digest_in_revision, recorded_stack};
 pub use registries::pull_secret_name;
-pub use rendered::{Scopes, StackObject, StackObjects};
+pub use rendered::{AFTER_RELEASE, Scopes, StackObject, StackObjects};
 pub use resource::settings_object;
 pub use role::set_active;
 pub use rollback::{RollbackTarget, rollback_target};

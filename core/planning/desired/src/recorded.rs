@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use honey_k8s_objects::{active_only::completed_job_images, migration::versions};
-use honey_model::{Address, Record, RecordedObject, RecordedStack, Secret, State, kube_object, value};
+use honey_model::{Address, Record, RecordedObject, RecordedStack, Secret, State, helm, kube_object, value};
 use serde_json::Value;
 
 use crate::{
@@ -25,6 +25,7 @@ pub fn recorded_stack(state: &State, instance: &str, key: &Secret) -> RecordedSt
     };
     for (address, record) in state.resources.iter().filter(|(address, _)| is_own(address)) {
         match record.kind.as_str() {
+            _ if helm::is_transient(&record.attributes) => {}
             KUBE_SECRET => {
                 let values = digests([KubeSecret::data_of(&record.attributes)], key);
                 stack.secrets.insert(address.clone(), values);

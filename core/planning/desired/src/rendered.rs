@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use honey_model::helm::{HookStep, Release};
 use serde_json::Value;
 
 use crate::parameters::Placeholders;
@@ -21,7 +22,17 @@ pub struct StackObjects {
     pub components: BTreeMap<usize, String>,
     /// The placeholders in the objects for references in the parameters.
     pub placeholders: Placeholders,
+    /// The sources that are Helm releases.
+    pub releases: Vec<Release>,
+    /// What this plan does with each hook, by object index.
+    pub hooks: BTreeMap<usize, HookStep>,
+    /// The phase of the workloads and Jobs that declare no order, if there is one.
+    pub unordered_phase: Option<String>,
 }
+
+/// The phase of post-hooks and release records. It is not among [`StackObjects::phases`], because they wait only for
+/// their own release: another source may need what a post-hook sets up.
+pub const AFTER_RELEASE: &str = "after its release";
 
 /// A Kubernetes object of a rendered stack, with its phase and whether apply waits for it.
 #[derive(Clone, Debug)]

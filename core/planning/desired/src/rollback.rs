@@ -9,7 +9,7 @@ use honey_k8s_objects::{
     singleton::{is_running, is_scaled_up},
 };
 use honey_model::{
-    Active, Address, Desired, Lifecycle, Record, RecordedObject, Resource, State, kube_object,
+    Active, Address, Desired, Lifecycle, Record, RecordedObject, Resource, State, helm, kube_object,
     revision::is_job,
 };
 use serde_json::{Map, Value, json};
@@ -41,7 +41,10 @@ pub struct RollbackTarget {
 /// it restores.
 fn is_changeable(record: &Record) -> bool {
     let object = kube_object::object_of(&record.attributes);
-    record.kind == KUBE_OBJECT && !is_job(object) && !is_secret(object)
+    record.kind == KUBE_OBJECT
+        && !is_job(object)
+        && !is_secret(object)
+        && !helm::is_transient(&record.attributes)
 }
 
 /// Returns whether deleting the object would lose data. Such an object, if newer than the revision, stays until an

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use honey_config::schema::{KubeSecret, Stack};
+use honey_config::schema::{Conflicts, KubeSecret, Stack};
 use honey_k8s_objects::{
     active_only,
-    annotations::{is_hook, is_kept},
+    annotations::{has_phase, is_kept},
     autoscaler, singleton,
 };
 use honey_model::{
-    Address, Diagnostic, Lifecycle, Record, Resource, codes, kube_object,
+    Address, Diagnostic, Lifecycle, Record, Resource, codes, helm, kube_object,
     kubernetes::{NO_NAMESPACE, ObjectIdentity, group_of, is_built_in_group},
     revision::is_job,
     value,
@@ -17,8 +17,8 @@ use honey_model::{
 use serde_json::{Value, json};
 
 use super::{
-    Builder, Scopes, built_in_resource, cluster::kubeconfig_output, hooks::Releases, parameters,
-    phase_barrier, registries::add_pull_secrets, template::fill_text, uses,
+    AFTER_RELEASE, Builder, Scopes, built_in_resource, cluster::kubeconfig_output, hooks::ReleaseBuilder,
+    parameters, phase_barrier, registries::add_pull_secrets, template::fill_text, uses,
 };
 
 use crate::spec::{self, KUBE_OBJECT, KUBE_SECRET, KubeObject, affects_pod_placement};
@@ -55,8 +55,10 @@ impl Builder<'_> {
         let kinds = kinds(&objects);
         let autoscalers: Vec<Value> =
             objects.iter().filter(|object| autoscaler::is_autoscaler(object)).cloned().collect();
-        let phase_index =
-            |phase: &String| rendered.phases.iter().position(|known| known == phase).unwrap_or(0);
+        let phase_index = |phase: &String| match phase.as_str() {
+            AFTER_RELEASE => rendered.phases.len(),
+            _ => rendered.phases.iter().position(|known| known == phase).unwrap_or(0),
+        };
         // The phase that creates each namespace.
         let mut namespaces: BTreeMap<String, usize> = BTreeMap::new();
         for (entry, object) in rendered.objects.iter().zip(&objects) {
@@ -74,11 +76,15 @@ impl Builder<'_> {
             let created_in = namespaces.get(name).is_some_and(|created_in| *created_in <= place);
             created_in.then(|| Address::for_object(instance, NO_NAMESPACE, "Namespace", name))
         };
-        let mut sources: uses::Sources = objects.iter().filter_map(uses::source).collect();
+        let mut sources = uses::Sources::new();
         // The phase that creates each source.
         let mut created_in: BTreeMap<(String, String), usize> = BTreeMap::new();
-        for (entry, object) in rendered.objects.iter().zip(&objects) {
-            created_in.extend(uses::source(object).map(|(source, _)| (source, phase_index(&entry.phase))));
+        for (at, (entry, object)) in rendered.objects.iter().zip(&objects).enumerate() {
+            let is_copy = rendered.hooks.get(&at).is_some_and(|step| step.is_copy);
+            if let Some((source, values)) = uses::source(object).filter(|_| !is_copy) {
+                created_in.insert(source.clone(), phase_index(&entry.phase));
+                sources.insert(source, values);
+            }
         }
         for (name, secret) in secrets.iter().copied() {
             if let Ok(data) = self.secret_data(secret, "") {
@@ -90,13 +96,11 @@ impl Builder<'_> {
         }
         // The previous active-only Job, on which the next one depends.
         let mut migration: Option<Address> = None;
-        // The previous Helm hook Job, on which the next one depends.
-        let mut hook: Option<Address> = None;
-        let mut releases = Releases::default();
+        let mut releases: BTreeMap<Option<&String>, ReleaseBuilder> =
+            rendered.releases.iter().map(|one| (one.component.as_ref(), ReleaseBuilder::new(one))).collect();
         for (at, (entry, object)) in rendered.objects.iter().zip(objects).enumerate() {
             let Some(address) = self.object_address(&object, &kinds) else { continue };
             let of = rendered.components.get(&at);
-            releases.add(of, &address, &object);
             let place = phase_index(&entry.phase);
             let ended = at.checked_sub(1).map(|before| rendered.objects[before].phase.as_str());
             if let Some(ended) =
@@ -125,8 +129,24 @@ impl Builder<'_> {
                 ),
             };
             resource.lifecycle = Lifecycle { once, ..lifecycle(&desired.object, entry.singleton) };
+            if stack.conflicts == Conflicts::TakeOver && may_be_bundled(&desired.object) {
+                resource.desired[spec::object_attributes::MAY_BE_BUNDLED] = json!(true);
+            }
             resource.after.clone_from(&base);
-            resource.after.extend(previous_phase_objects(&rendered.phases, place, &by_phase));
+            let (step, is_last) = (rendered.hooks.get(&at), entry.phase == AFTER_RELEASE);
+            // A post-hook also waits for the workloads of other sources, such as its database.
+            let unordered = rendered.unordered_phase.as_ref();
+            let follows = unordered.filter(|_| is_last).map_or(place, |phase| phase_index(phase) + 1);
+            if !helm::is_record(&desired.object) {
+                resource.after.extend(previous_phase_objects(&rendered.phases, follows, &by_phase));
+            }
+            if let Some(release) = releases.get_mut(&of) {
+                release.add(&mut resource, &desired.object, step, is_last);
+            }
+            let address = resource.address.clone();
+            if unordered == Some(&entry.phase) && step.is_none() {
+                self.note_unordered(&address, &desired.object);
+            }
             let secrets = secrets.iter().filter(|(_, secret)| place > secrets_at(stack.namespace_of(secret)));
             let secrets = secrets.filter_map(|(name, secret)| self.secret_address(stack, name, secret));
             resource.after.extend(secrets);
@@ -150,15 +170,14 @@ impl Builder<'_> {
             if is_job(&desired.object) && active_only::belongs_to_active(&desired.object) {
                 resource.after.extend(migration.replace(address.clone()));
             }
-            if is_job(&desired.object) && is_hook(&desired.object) {
-                resource.after.extend(hook.replace(address.clone()));
-            }
             if let Some(phase) = rendered.phases.get(place).filter(|_| entry.gate) {
                 by_phase.entry(phase).or_default().push(address);
             }
             self.add(resource);
         }
-        self.desired.hooks = releases.into_hooks();
+        for release in releases.into_values() {
+            release.finish(&mut self.desired, instance);
+        }
         let phase_before =
             secrets_phase.map(|place| previous_phase_objects(&rendered.phases, place, &by_phase));
         for (name, secret) in secrets {
@@ -170,6 +189,18 @@ impl Builder<'_> {
         let mut before = phase_before.unwrap_or_default();
         before.extend(namespace_before(&stack.namespace, secrets_at(&stack.namespace)));
         self.add_certificate_secret(stack, &base, &before);
+    }
+
+    /// Notes a Job that declares no order, or a workload whose updates wait for such Jobs.
+    fn note_unordered(&mut self, address: &Address, object: &Value) {
+        let list = match (object["kind"].as_str().unwrap_or_default(), has_phase(object)) {
+            ("Job", false) => &mut self.desired.unordered_jobs,
+            ("Deployment" | "DaemonSet" | "StatefulSet" | "CronJob", _) => {
+                &mut self.desired.updated_after_jobs
+            }
+            _ => return,
+        };
+        list.push(address.clone());
     }
 
     /// Returns the resources that every object depends on: node labels and taints.
@@ -278,7 +309,18 @@ impl Builder<'_> {
 /// marked to be kept, except singletons and active-only objects, which must never run untracked.
 pub(super) fn lifecycle(object: &Value, singleton: bool) -> Lifecycle {
     let may_be_untracked = !singleton && !active_only::belongs_to_active(object);
-    Lifecycle { adopt: true, keep: may_be_untracked && is_kept(object), ..Lifecycle::default() }
+    // As in Helm, what a hook created outlives it: a chart may render a Secret only for the install.
+    let outlives_source = is_kept(object) || helm::is_hook(object) && !helm::is_task(object);
+    Lifecycle { adopt: true, keep: may_be_untracked && outlives_source, ..Lifecycle::default() }
+}
+
+/// Returns whether k3s installs an object of this name with its Traefik.
+fn may_be_bundled(object: &Value) -> bool {
+    let name = object["metadata"]["name"].as_str().unwrap_or_default();
+    let is_definition =
+        [".traefik.io", ".gateway.networking.k8s.io"].iter().any(|group| name.ends_with(group));
+    object["kind"] == "CustomResourceDefinition" && is_definition
+        || object["kind"] == "IngressClass" && name == "traefik"
 }
 
 pub(super) fn is_autoscaled(object: &Value, autoscalers: &[Value]) -> bool {

@@ -156,7 +156,7 @@ fn every_node_behind_an_edge_restricts_web_ports_and_node_ports() {
 }
 
 #[test]
-fn migrations_and_hooks_each_run_sequentially() {
+fn migrations_run_sequentially() {
     let job = |name: &str, namespace: &str, annotations: Value| StackObject {
         phase: "jobs".to_owned(),
         wait: true,
@@ -168,15 +168,12 @@ fn migrations_and_hooks_each_run_sequentially() {
         }),
     };
     let shared = || json!({ "honey.dev/active-only": "true" });
-    let hook = || json!({ "helm.sh/hook": "pre-install,pre-upgrade" });
     let all = desired_with("tests/everything.toml", "own", |namespace| StackObjects {
         phases: vec!["jobs".to_owned()],
         objects: vec![
             job("accounts", namespace, shared()),
-            job("create", namespace, hook()),
             job("report", namespace, json!({})),
             job("orders", namespace, shared()),
-            job("fill", namespace, hook()),
         ],
         ..StackObjects::default()
     });
@@ -185,8 +182,8 @@ fn migrations_and_hooks_each_run_sequentially() {
         let jobs = one.after.iter().filter(|address| address.as_str().contains("/Job/"));
         jobs.map(Address::name).collect::<Vec<_>>()
     };
-    assert_eq!((waits_for("orders"), waits_for("fill")), (vec!["accounts"], vec!["create"]));
-    assert_eq!([waits_for("accounts"), waits_for("create"), waits_for("report")].concat(), [""; 0]);
+    assert_eq!(waits_for("orders"), ["accounts"]);
+    assert_eq!([waits_for("accounts"), waits_for("report")].concat(), [""; 0]);
 }
 
 #[test]

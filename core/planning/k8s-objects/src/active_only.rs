@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use honey_model::{
-    Active, Address, Diagnostic, ImageReference, Record, Severity, State, codes, kube_object,
+    Active, Address, Diagnostic, ImageReference, Record, Severity, State, codes, helm, kube_object,
     kubernetes::{KUBE_OBJECT, ObjectIdentity},
     revision::is_job,
     text::sanitise,
@@ -15,7 +15,6 @@ use honey_stack::RenderedObject;
 use serde_json::{Value, json};
 
 use crate::{
-    hook,
     images::{canonical_key, image_fields},
     object::is_annotated,
     placeholder,
@@ -211,7 +210,7 @@ fn is_pinned_by_digest(object: &Value) -> bool {
 /// commands, settings and the names of the Secrets and `ConfigMap`s that it reads. Their contents do not rerun a Job on
 /// its own instance, so they do not on others either. An install-only chart hook always counts as the same work.
 fn is_same_work((there, done): (&str, &Value), (here, desired): (&str, &Value)) -> bool {
-    if hook::triggers(desired).is_some_and(|times| !times.on_upgrade) {
+    if helm::is_hook(desired) && !helm::runs_on(desired, true) {
         return true;
     }
     let images = |object: &Value| -> Vec<Option<String>> {

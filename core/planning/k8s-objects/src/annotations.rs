@@ -1,6 +1,6 @@
 //! Annotations that control how honey treats an object. They are validated because a typo could start a second worker.
 
-use honey_model::{kubernetes::HELM_HOOK, text::sanitise};
+use honey_model::text::sanitise;
 use serde_json::Value;
 
 use crate::{active_only, image_command, metrics, singleton, start_gate};
@@ -26,9 +26,9 @@ pub fn is_kept(object: &Value) -> bool {
     policy.trim().eq_ignore_ascii_case("keep")
 }
 
-/// Checks whether an object is a Helm hook. Helm runs hook Jobs sequentially.
-pub fn is_hook(object: &Value) -> bool {
-    !object["metadata"]["annotations"][HELM_HOOK].is_null()
+/// Checks whether an object names its phase.
+pub fn has_phase(object: &Value) -> bool {
+    !object["metadata"]["annotations"][honey_stack::PHASE].is_null()
 }
 
 /// Checks whether an object is annotated to count as done as soon as it is applied.

@@ -15,7 +15,6 @@ pub mod duplicates;
 pub mod edge;
 pub mod fencing;
 pub mod guard;
-pub mod hook;
 pub mod image_command;
 pub mod images;
 pub mod ingress;

@@ -25,10 +25,14 @@ impl Code {
 
 /// Warning codes with the codes that were split from them. Acknowledging the original also acknowledges those, so an
 /// upgrade does not bring back an acknowledged warning.
-const SPLIT: &[(Code, &[Code])] = &[(
-    REFERENCED_OBJECT_MISSING,
-    &[ISSUER_SECRET_MISSING, NAMESPACE_MISSING, CRD_MISSING, CLASS_OR_VOLUME_MISSING],
-)];
+const SPLIT: &[(Code, &[Code])] = &[
+    (
+        REFERENCED_OBJECT_MISSING,
+        &[ISSUER_SECRET_MISSING, NAMESPACE_MISSING, CRD_MISSING, CLASS_OR_VOLUME_MISSING],
+    ),
+    (CERTIFICATE_NOT_SERVED, &[CAA_FORBIDS_ISSUER]),
+    (WOULD_START_SINGLETONS, &[NO_START_GATE_PROGRAM]),
+];
 
 impl<'de> Deserialize<'de> for Code {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -238,6 +242,12 @@ pages! {
     NAMESPACE_MISSING = "HNY0621",
     CRD_MISSING = "HNY0622",
     CLASS_OR_VOLUME_MISSING = "HNY0623",
+    RELEASE_PENDING = "HNY0624",
+    CHART_NEEDS_SECRETS = "HNY0625",
+    INSTALL_HOOK_ON_STANDBY = "HNY0626",
+    INGRESS_PORTS_TAKEN = "HNY0627",
+    CAA_FORBIDS_ISSUER = "HNY0628",
+    NO_START_GATE_PROGRAM = "HNY0629",
     CATALOGUE_UNREADABLE = "HNY0630",
     CATALOGUE_BAD_PARAMETER = "HNY0631",
     CATALOGUE_BAD_TEMPLATE = "HNY0632",
@@ -435,6 +445,11 @@ pub const WARNINGS: &[Code] = &[
     NAMESPACE_MISSING,
     CRD_MISSING,
     CLASS_OR_VOLUME_MISSING,
+    CHART_NEEDS_SECRETS,
+    INSTALL_HOOK_ON_STANDBY,
+    INGRESS_PORTS_TAKEN,
+    CAA_FORBIDS_ISSUER,
+    NO_START_GATE_PROGRAM,
     HOOKS_SKIPPED,
     MANIFEST_UNKNOWN_FIELD,
     REFERENCED_OBJECT_MISSING,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Address, Digest, Resource};
+use crate::{Address, Digest, Resource, helm::ReleaseResources};
 
 /// The set of desired resources. Built only from the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,9 +19,15 @@ pub struct Desired {
     /// Create-before-destroy constraints. Derived from the recorded state, not from the configuration.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub create_first: Vec<CreateFirst>,
-    /// Hooks that run together with other resources.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub hooks: Vec<Hook>,
+    /// The Helm releases among the resources.
+    #[serde(skip)]
+    pub releases: Vec<ReleaseResources>,
+    /// Jobs that declare no order.
+    #[serde(skip)]
+    pub unordered_jobs: Vec<Address>,
+    /// Workloads that are created together with `unordered_jobs`, but updated after them.
+    #[serde(skip)]
+    pub updated_after_jobs: Vec<Address>,
 }
 
 /// A create-before-destroy constraint: obsolete resources stay in use until other operations finish.
@@ -31,20 +37,6 @@ pub struct CreateFirst {
     pub old: Vec<Address>,
     /// Resources handled first: created or updated if desired, otherwise deleted.
     pub new: Vec<Address>,
-}
-
-/// A one-off task that runs together with other resources, such as a chart's migration.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Hook {
-    /// The resource that performs the task.
-    pub address: Address,
-    /// The resources that trigger it.
-    #[serde(rename = "beside")]
-    pub triggered_by: Vec<Address>,
-    /// Whether it runs when those resources are first created.
-    pub at_first: bool,
-    /// Whether it runs whenever one of those resources changes.
-    pub at_changes: bool,
 }
 
 impl Desired {

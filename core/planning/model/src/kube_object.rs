@@ -2,7 +2,7 @@
 //! [`KUBE_OBJECT`](crate::kubernetes::KUBE_OBJECT). They copy nothing, and resources of other kinds have none of these
 //! fields.
 //!
-//! The full type is `KubeObject` in the lowering crate, where a test checks these field names. They are defined here
+//! The full type is `KubeObject` in `honey-desired`, where a test checks these field names. They are defined here
 //! because plans, rules and views read them and do not depend on that crate.
 //!
 //! Also defines the notation of a source: an object that pods in its namespace refer to, written as `Secret/app` in
@@ -21,7 +21,7 @@ pub const OBJECT_PATH: &str = "/object";
 /// The field that holds the sources that the object's pods start with.
 pub const USES: &str = "uses";
 
-/// The path prefix of changes to those sources.
+/// The path prefix, in a plan, of changes to the Secrets and `ConfigMap`s that an object's pods start with.
 pub const USES_PATH: &str = "/uses";
 
 /// Returns the Kubernetes object, or `null` if there is none.

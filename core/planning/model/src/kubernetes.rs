@@ -18,14 +18,6 @@ pub const KUBE_OBJECT: &str = "kube-object";
 pub const KUBE_SECRET: &str = "kube-secret";
 /// The field manager that Kubernetes assigns to fields written before an object's first server-side apply.
 pub const BEFORE_FIRST_APPLY: &str = "before-first-apply";
-/// The annotation that marks a Helm hook.
-pub const HELM_HOOK: &str = "helm.sh/hook";
-
-/// Returns an object's Helm hook events, such as `pre-install`. Empty if the object is not a hook.
-pub fn helm_hooks(object: &Value) -> Vec<&str> {
-    let named = object["metadata"]["annotations"][HELM_HOOK].as_str();
-    named.into_iter().flat_map(|named| named.split(',')).map(str::trim).collect()
-}
 
 /// The built-in cluster-scoped kinds, with their groups.
 const CLUSTER_SCOPED: &[(&str, &str)] = &[

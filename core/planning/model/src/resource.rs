@@ -23,6 +23,38 @@ pub struct Lifecycle {
     /// The resource aggregates dependencies: depending on it means depending on all of them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gathers: bool,
+    /// When the resource is applied.
+    #[serde(default, skip_serializing_if = "Run::is_default")]
+    pub run: Run,
+}
+
+/// When a resource is applied. Only Helm hooks and what they affect differ from the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Run {
+    /// If it is missing or differs.
+    #[default]
+    IfChanged,
+    /// Only if it is missing.
+    IfMissing,
+    /// Not in this plan.
+    Never,
+    /// In this plan, in place.
+    Reapply,
+    /// In this plan, after deleting it.
+    Recreate,
+}
+
+impl Run {
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+    fn is_default(&self) -> bool {
+        *self == Self::IfChanged
+    }
+
+    /// Returns whether the resource is applied even if it is unchanged.
+    pub fn is_forced(self) -> bool {
+        matches!(self, Self::Reapply | Self::Recreate)
+    }
 }
 
 /// A desired resource: its kind, driver and desired attributes.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::Address;
+use crate::{Address, helm};
 
 /// A numbered snapshot of a stack.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -140,6 +140,8 @@ fn objects_equal(
     other: &BTreeMap<Address, RecordedObject>,
     counts: impl Fn(&Value) -> bool,
 ) -> bool {
+    // A release's revision also grows when an apply only repairs drift.
+    let counts = |object: &Value| counts(object) && !helm::is_record(object);
     let counting =
         |all: &BTreeMap<Address, RecordedObject>| all.values().filter(|one| counts(&one.object)).count();
     counting(one) == counting(other)

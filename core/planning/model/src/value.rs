@@ -30,6 +30,9 @@ pub fn secret(name: &str, fingerprint: Option<&str>) -> Value {
     }
 }
 
+/// The key of `{"$derived": value, "from": [secret, …]}`: a value that a chart computed from these secrets.
+pub const DERIVED: &str = "$derived";
+
 /// Parses `value` as an output reference.
 pub fn as_reference(value: &Value) -> Option<Reference> {
     let object = value.as_object().filter(|object| object.len() == 1)?;

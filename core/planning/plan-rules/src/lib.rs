@@ -9,9 +9,11 @@ mod architectures;
 pub mod checks;
 mod context;
 pub mod facts;
+pub mod order;
 pub mod passes;
 pub mod plan_options;
 mod planner;
+pub mod releases;
 
 pub use context::{Context, Draft, EmptyInputs, LiveSingletons, SchemaSource, Sizes};
 pub use planner::plan_operations;

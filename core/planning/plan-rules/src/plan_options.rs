@@ -28,6 +28,8 @@ pub struct PlanOptions {
     pub changed: Vec<Address>,
     /// Objects whose deletion an earlier plan postponed. They stay out of this plan even if they are no longer in use.
     pub postponed: Vec<Address>,
+    /// Changes the objects of Helm releases without upgrading them, so that no hook runs.
+    pub without_upgrades: bool,
 }
 
 impl PlanOptions {

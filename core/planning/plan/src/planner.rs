@@ -126,6 +126,7 @@ fn decide_apply<'a>(
             Ok(decision) => {
                 let decision = decide::complete_abandoned(node, decision, input.state);
                 let decision = decide::update_if_secret_reissued(node, decision, &secrets);
+                let decision = hooks::decide(node, decision);
                 let decision = decide::replace_if_requested(node, decision, &input.options.replace);
                 if matches!(decision.action(), Some(Action::Create | Action::Replace)) {
                     secrets.extend(decide::issued_secrets(node).map(|name| (name, node.address)));
@@ -136,7 +137,6 @@ fn decide_apply<'a>(
         }
         check_outputs(input, table, &decisions, node, found);
     }
-    hooks::decide(input, table, &mut decisions);
     exclusive::check(table, found);
     let all_absent = |until: &[Address]| are_all_absent(input, table, until);
     let objects = desired_addresses(table);

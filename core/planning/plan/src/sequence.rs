@@ -176,6 +176,10 @@ fn deletion_pairs(
     let mut pairs = Vec::new();
     for (number, decision) in decisions.iter().enumerate().filter(|(_, decision)| decision.action().is_some())
     {
+        // A hook follows its whole release, which may not become ready until the old object is deleted.
+        if table.nodes[number].desired.is_some_and(|one| one.lifecycle.run.is_forced()) {
+            continue;
+        }
         let recorded = table.nodes[number].record.map_or(&[][..], |record| record.dependencies.as_slice());
         let needed = if is_removal(decision) { table.dependencies[number].as_slice() } else { recorded };
         for address in needed {

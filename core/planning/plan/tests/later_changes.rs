@@ -1,7 +1,7 @@
 //! Tests plans after the first apply: rotated secrets, overwritten values, removed fields, renamed objects and data
 //! loss.
 
-use honey_model::{Address, CreateFirst, Desired, Hook, Resource, State, value};
+use honey_model::{Address, CreateFirst, Desired, Resource, Run, State, value};
 use honey_plan::{Action, Purpose, Reason};
 use serde_json::{Value, json};
 
@@ -270,35 +270,24 @@ fn deletions_keep_order_if_an_update_waits_for_them() {
     assert_eq!(actions(&fewer), ["delete w/server-3", "delete w/server-2", "update w/firewall"]);
 }
 
-/// Mirrors how Helm runs chart hooks. The install-only hook has a different manifest each time.
 #[test]
-fn hook_runs_when_its_release_is_created_or_changed() {
-    let target = |n: u32| {
-        let hook = |(name, at_first, at_changes)| Hook {
-            address: address(name),
-            triggered_by: vec![address("w/web")],
-            at_first,
-            at_changes,
-        };
-        let all = [
-            resource("w/both", json!({})),
-            resource("w/first", json!({"region": n})),
-            resource("w/later", json!({})),
-            resource("w/web", json!({"n": n})),
-        ];
-        let hooks = [("w/both", true, true), ("w/first", true, false), ("w/later", false, true)];
-        Desired { hooks: hooks.map(hook).to_vec(), ..desired(all) }
+fn run_condition_overrides_comparison() {
+    let target = |run: Run, n: u32| {
+        let mut hook = resource("w/hook", json!({ "n": n }));
+        hook.lifecycle.run = run;
+        desired([hook])
     };
     let (mut world, mut state) = (World::default(), State::empty("l"));
-    for (n, expected) in [
-        (1, ["create w/both", "create w/first", "create w/web"]),
-        (2, ["replace w/both", "create w/later", "update w/web"]),
-        (3, ["replace w/both", "replace w/later", "update w/web"]),
+    assert!(plan(&target(Run::Never, 1), &world, &state).unwrap().is_empty());
+    world.apply(&plan(&target(Run::IfMissing, 1), &world, &state).unwrap(), &mut state);
+    for (run, n, expected) in [
+        (Run::IfMissing, 2, ""),
+        (Run::Never, 2, ""),
+        (Run::Reapply, 1, "update w/hook"),
+        (Run::Recreate, 1, "replace w/hook"),
+        (Run::Recreate, 2, "replace w/hook"),
     ] {
-        let planned = plan(&target(n), &world, &state).unwrap();
-        assert_eq!(actions(&planned), expected);
-        world.apply(&planned, &mut state);
-        assert!(plan(&target(n), &world, &state).unwrap().is_empty(), "nothing is left to do");
+        assert_eq!(actions(&plan(&target(run, n), &world, &state).unwrap()).concat(), expected);
     }
 }
 

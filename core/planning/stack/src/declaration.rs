@@ -23,6 +23,9 @@ pub struct Declaration {
     /// Secrets that its objects refer to and the configuration must create.
     #[serde(default)]
     pub secrets: Vec<ExpectedSecret>,
+    /// Volumes that a cutover may leave behind with a warning, such as `PersistentVolumeClaim/cache`.
+    #[serde(default)]
+    pub disposable_volumes: Vec<String>,
     /// Its phases, in apply order.
     pub phases: Vec<Phase>,
 }

@@ -9,6 +9,7 @@
 
 mod archive;
 mod capabilities;
+mod chart_revision;
 mod comments;
 mod declaration;
 mod directory;
@@ -42,9 +43,9 @@ pub use declaration::{Declaration, ExpectedSecret, Parameter, ParameterType, Pha
 pub use empty::EmptyInput;
 pub use interrupt::Interrupt;
 pub use load::{BUILT_IN, Catalogue};
-pub use order::{DEFINITIONS, JOBS, RESOURCES, STORAGE};
+pub use order::{DEFINITIONS, JOBS, RESOURCES, STORAGE, WORKLOADS};
 pub use pull::pull_chart;
-pub use rendered::{RenderOutput, RenderedObject, find_duplicates};
+pub use rendered::{RenderOutput, RenderedObject, find_duplicates, remove_repetitions};
 pub use schema_check::{KNOWN_MINOR, unknown_fields};
 
 /// The annotation that overrides an object's kind-based phase in a plain directory.

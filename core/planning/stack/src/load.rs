@@ -145,6 +145,17 @@ impl Catalogue {
         Self { release: Release { is_inspection: true, ..self.release }, ..self }
     }
 
+    /// Sets a chart's `.Release.Revision`. Any revision after 1 renders as an upgrade.
+    #[must_use]
+    pub fn with_revision(self, revision: u64) -> Self {
+        Self { release: Release { revision, ..self.release }, ..self }
+    }
+
+    /// Returns the release's name and namespace.
+    pub fn release(&self) -> (&str, &str) {
+        (&self.release.name, &self.release.namespace)
+    }
+
     /// Checks whether the source has no `catalogue.toml`. The configuration then defines its images, singletons and
     /// namespace.
     pub fn is_plain(&self) -> bool {

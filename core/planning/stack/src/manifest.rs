@@ -1,13 +1,14 @@
 //! Parses a file's documents into objects by kubectl's rules, expands lists, and reports invalid objects with their
 //! location.
 
-use honey_model::{Code, Diagnostic, kubernetes::declares_secret, text::sanitise};
+use honey_model::{Code, Diagnostic, helm, kubernetes::declares_secret, text::sanitise};
 use honey_yaml::{Budget, Document, ERROR_LIMIT, Position};
 use serde_json::Value;
 
 use crate::{
     BAD_YAML,
     file::source,
+    hooks,
     lines::LineMap,
     list::{self, Item},
     object::{self, Problem},
@@ -63,11 +64,16 @@ pub(crate) fn read(
         .collect()
 }
 
+fn check(object: &mut Value) -> Option<Problem> {
+    hooks::set_name(object);
+    if helm::is_skipped(object) { None } else { object::check(object) }
+}
+
 impl File<'_> {
     fn objects(&self, mut document: Document<'_>) -> impl Iterator<Item = Result<Manifest, Diagnostic>> {
         let value = std::mem::take(&mut document.value);
         list::expand(value).into_iter().map(move |item| match item {
-            Ok(Item { value, path }) => match object::check(&value) {
+            Ok(Item { mut value, path }) => match check(&mut value) {
                 None => {
                     let offset = document.offset(&path);
                     let line = self.line_starts.partition_point(|start| *start <= offset);

@@ -5,18 +5,19 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
+    thread,
 };
 
-use honey_model::{Diagnostic, codes, text::sanitise};
+use honey_model::{Diagnostic, codes, helm, text::sanitise};
 use serde_json::Value;
 
 use crate::{
-    Declaration, EmptyInput, Interrupt, capabilities,
+    Declaration, EmptyInput, Interrupt, capabilities, chart_revision,
     directory::{self, Listing},
     file::{MANIFEST_LIMIT, has_entry, read_all, read_text, unreadable_error},
-    hooks, order,
+    order,
     program::{ProgramError, run},
-    rendered::{ObjectCollector, RenderOutput},
+    rendered::{ObjectCollector, RenderOutput, remove_repetitions},
     renderer_inputs::{self, KUSTOMIZATIONS},
 };
 
@@ -43,6 +44,8 @@ pub(crate) struct SourceDirectory {
 pub(crate) struct Release {
     pub(crate) name: String,
     pub(crate) namespace: String,
+    /// The release's revision. Any after 1 is an upgrade.
+    pub(crate) revision: u64,
     /// The Kubernetes version. If empty, `helm` uses its default, which is as old as that `helm` build.
     pub(crate) kubernetes: String,
     /// Whether the cluster has Traefik 3.
@@ -126,44 +129,52 @@ pub(crate) fn render(
             Diagnostic::error(codes::CATALOGUE_BAD_PARAMETER, text).with_help(help).at("stack.parameters"),
         ]);
     }
-    let display_path = |file: &str| directory.join(file).to_string_lossy().into_owned();
-    let mut collected = ObjectCollector::with_namespace(&release.namespace);
-    let (mut hooks_left_out, mut empty_inputs) = (Vec::new(), Vec::new());
-    match kind {
-        SourceKind::Manifests => {
-            for (file, text) in files {
-                interrupt.check().map_err(|problem| vec![problem])?;
-                if collected.read(&display_path(file), file, text, text) == 0 {
-                    empty_inputs.push(EmptyInput::without_objects(file));
-                }
-            }
-        }
-        SourceKind::Kustomization => {
-            let (text, has_charts) =
-                render_kustomization(directory, release, interrupt).map_err(|problem| vec![problem])?;
-            collected.read(&display_path(KUSTOMIZATIONS[0]), KUSTOMIZATIONS[0], "", &text);
-            if has_charts {
-                hooks_left_out = hooks::filter(&mut collected.objects);
-            }
-        }
-        SourceKind::Chart => {
-            let text =
-                render_chart(directory, release, values, interrupt).map_err(|problem| vec![problem])?;
-            collected.read(&display_path("Chart.yaml"), "Chart.yaml", "", &text);
-            hooks_left_out = hooks::filter(&mut collected.objects);
-        }
-    }
-    let mut objects = collected.finish()?;
-    order::arrange(&mut objects).map_err(|problem| vec![problem])?;
-    Ok(RenderOutput { objects, unsupported_hooks: hooks_left_out, empty_inputs })
+    let mut output = match kind {
+        SourceKind::Manifests => read_manifests(directory, files, release, interrupt)?,
+        SourceKind::Kustomization => render_kustomization(directory, release, interrupt)?,
+        SourceKind::Chart => render_chart(directory, release, values, interrupt)?,
+    };
+    order::arrange(&mut output.objects).map_err(|problem| vec![problem])?;
+    Ok(output)
 }
 
-/// Renders a kustomization and returns whether it includes charts, which `kustomize` renders only with `--enable-helm`.
+fn read_manifests(
+    directory: &Path,
+    files: &BTreeMap<String, String>,
+    release: &Release,
+    interrupt: &Interrupt,
+) -> Result<RenderOutput, Vec<Diagnostic>> {
+    let (mut collected, mut empty_inputs) = (ObjectCollector::with_namespace(&release.namespace), Vec::new());
+    for (file, text) in files {
+        interrupt.check().map_err(|problem| vec![problem])?;
+        if collected.read(&directory.join(file).to_string_lossy(), file, text, text) == 0 {
+            empty_inputs.push(EmptyInput::without_objects(file));
+        }
+    }
+    remove_repetitions(&mut collected.objects);
+    Ok(RenderOutput { empty_inputs, ..collected.finish()? })
+}
+
+/// Parses what a renderer printed for the source whose main file is `path`.
+fn read_output(path: &Path, release: &Release, text: &str) -> Result<RenderOutput, Vec<Diagnostic>> {
+    let mut collected = ObjectCollector::with_namespace(&release.namespace);
+    collected.read(
+        &path.to_string_lossy(),
+        &path.file_name().unwrap_or_default().to_string_lossy(),
+        "",
+        text,
+    );
+    remove_repetitions(&mut collected.objects);
+    collected.finish()
+}
+
+/// Renders a kustomization. If that fails, it may include charts, which `kustomize` renders only with `--enable-helm`.
 fn render_kustomization(
     directory: &Path,
     release: &Release,
     interrupt: &Interrupt,
-) -> Result<(String, bool), Diagnostic> {
+) -> Result<RenderOutput, Vec<Diagnostic>> {
+    let path = directory.join(KUSTOMIZATIONS[0]);
     let source_dir = directory.to_string_lossy();
     let help = "install `kustomize` or `kubectl` to render a kustomization";
     let build = |arguments: &[&str]| {
@@ -171,8 +182,8 @@ fn render_kustomization(
         run(&[("kustomize", &with("build")), ("kubectl", &with("kustomize"))], "", help, interrupt)
     };
     match build(&[&*source_dir]) {
-        Ok(text) => return Ok((text, false)),
-        Err(ProgramError::Aborted(problem)) => return Err(problem),
+        Ok(text) => return read_output(&path, release, &text),
+        Err(ProgramError::Aborted(problem)) => return Err(vec![problem]),
         Err(ProgramError::Exited(_)) => {}
     }
     let mut arguments = vec![&*source_dir, "--enable-helm"];
@@ -185,12 +196,10 @@ fn render_kustomization(
         }
     }
     let help = "set a fixed value in the chart's values in the kustomization";
-    let text = if release.is_inspection {
-        build(&arguments)?
-    } else {
-        render_deterministically(|| build(&arguments), help)?
-    };
-    Ok((text, true))
+    // One after the other, because the first run may download charts into the directory.
+    let first = build(&arguments)?;
+    let second = (!release.is_inspection).then(|| build(&arguments)).transpose()?;
+    read_deterministic(&path, release, &first, second.as_deref(), help)
 }
 
 fn render_chart(
@@ -198,8 +207,16 @@ fn render_chart(
     release: &Release,
     values: &BTreeMap<String, Value>,
     interrupt: &Interrupt,
-) -> Result<String, Diagnostic> {
-    let source_dir = directory.to_string_lossy();
+) -> Result<RenderOutput, Vec<Diagnostic>> {
+    let is_upgrade = release.revision > 1;
+    let view = is_upgrade.then(|| chart_revision::view(directory, release.revision)).transpose();
+    let view = view.map_err(|error| {
+        vec![unreadable_error(format!(
+            "cannot link {} into a temporary directory: {error}",
+            directory.display()
+        ))]
+    })?;
+    let source_dir = view.as_ref().map_or(directory, |view| view.path()).to_string_lossy();
     let mut arguments = vec![
         "template",
         &release.name,
@@ -210,6 +227,7 @@ fn render_chart(
         "--values",
         "-",
     ];
+    arguments.extend(is_upgrade.then_some("--is-upgrade"));
     if !release.kubernetes.is_empty() {
         arguments.extend(["--kube-version", &release.kubernetes]);
     }
@@ -218,20 +236,44 @@ fn render_chart(
     let values = serde_json::to_string(values).unwrap_or_default();
     let render = || run(&[("helm", &arguments)], &values, "install `helm` to render a chart", interrupt);
     let help = "set a fixed value under `[stack.parameters]`, using `${secret:NAME}` for a secret";
-    if release.is_inspection { Ok(render()?) } else { render_deterministically(render, help) }
+    let (first, second) = thread::scope(|scope| {
+        let second = (!release.is_inspection).then(|| scope.spawn(render));
+        (render(), second.map(|run| run.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))))
+    });
+    read_deterministic(&directory.join("Chart.yaml"), release, &first?, second.transpose()?.as_deref(), help)
 }
 
-/// Renders twice and fails on a difference, since random output would change with every plan. `help` explains where to
-/// set the value.
-fn render_deterministically(
-    render: impl Fn() -> Result<String, ProgramError>,
+/// Parses two renderings and fails on a difference, since random output would change with every plan. A hook Job may
+/// differ, because it is re-created for each run anyway. `help` explains where to set the value.
+fn read_deterministic(
+    path: &Path,
+    release: &Release,
+    first: &str,
+    second: Option<&str>,
     help: &str,
-) -> Result<String, Diagnostic> {
-    let (first, second) = (render()?, render()?);
-    let Some(different) = first.lines().zip(second.lines()).find(|(first, second)| first != second) else {
-        return Ok(first);
-    };
-    let line = different.0.split(':').next().unwrap_or_default().trim();
-    let text = format!("the chart generates a different `{}` each time it is rendered", sanitise(line, 60));
-    Err(Diagnostic::error(codes::CHART_NOT_STABLE, text).with_help(help).at("stack.source"))
+) -> Result<RenderOutput, Vec<Diagnostic>> {
+    let mut output = read_output(path, release, first)?;
+    let Some(second) = second.filter(|second| *second != first) else { return Ok(output) };
+    for (entry, other) in output.objects.iter_mut().zip(read_output(path, release, second)?.objects) {
+        entry.is_volatile = entry.object != other.object;
+        if entry.is_volatile && !helm::is_task(&entry.object) {
+            let (_, kind, _, name) = entry.identity();
+            let field = differing_field(&entry.object, &other.object).unwrap_or_default();
+            let text = format!(
+                "the chart generates a different `{field}` in {kind}/{name} each time it is rendered"
+            );
+            let error = Diagnostic::error(codes::CHART_NOT_STABLE, sanitise(&text, 400));
+            return Err(vec![error.with_help(help).at("stack.source")]);
+        }
+    }
+    Ok(output)
+}
+
+/// Returns the innermost key of the first difference.
+fn differing_field<'a>(one: &'a Value, other: &Value) -> Option<&'a str> {
+    if let Value::Array(items) = one {
+        return items.iter().enumerate().find_map(|(at, item)| differing_field(item, &other[at]));
+    }
+    let (key, value) = one.as_object()?.iter().find(|(key, value)| other[key] != **value)?;
+    differing_field(value, &other[key]).or(Some(key))
 }

@@ -32,6 +32,12 @@ impl From<ProgramError> for Diagnostic {
     }
 }
 
+impl From<ProgramError> for Vec<Diagnostic> {
+    fn from(failure: ProgramError) -> Self {
+        vec![failure.into()]
+    }
+}
+
 /// Runs the first installed program in `programs` with `input` on stdin and returns its output. `help` is shown if none
 /// is installed.
 pub(crate) fn run(
@@ -62,7 +68,11 @@ pub(crate) fn run(
 }
 
 fn render_error(text: &str) -> Diagnostic {
-    Diagnostic::error(codes::STACK_NOT_RENDERED, text).at("stack.source")
+    let error = Diagnostic::error(codes::STACK_NOT_RENDERED, text).at("stack.source");
+    match text.contains("missing in charts/ directory") {
+        true => error.with_help("run `helm dependency build` in the chart's directory"),
+        false => error,
+    }
 }
 
 fn collect_output(
@@ -83,6 +93,9 @@ fn collect_output(
     })?;
     if !status.success() {
         let errors = String::from_utf8_lossy(&errors);
+        // Helm logs every symbolic link that it follows.
+        let errors: String =
+            errors.split_inclusive('\n').filter(|line| !line.contains("found symbolic link")).collect();
         return Err(ProgramError::Exited(render_error(&format!(
             "`{command_line}` failed: {}",
             sanitise(errors.trim(), 1000)

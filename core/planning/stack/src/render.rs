@@ -74,6 +74,6 @@ impl Catalogue {
                 (entry.phase_order, entry.gate) = (phase_order, phase.gate);
             }
         }
-        Ok(RenderOutput { empty_inputs, ..RenderOutput::from(collected.finish()?) })
+        Ok(RenderOutput { empty_inputs, ..collected.finish()? })
     }
 }

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use honey_model::{
     Diagnostic,
+    helm::{self, HookStep},
     kubernetes::{ObjectIdentity, group_of, namespaced},
 };
 use honey_yaml::{Budget, ERROR_LIMIT};
 use serde_json::{Value, json};
 
-use crate::{BAD_YAML, DUPLICATE, EmptyInput, foreign_fields, manifest};
+use crate::{BAD_YAML, DUPLICATE, EmptyInput, foreign_fields, hooks, manifest};
 
 const OBJECT_LIMIT: usize = 50_000;
 
@@ -33,6 +34,12 @@ pub struct RenderedObject {
     pub fallback_namespace: Option<String>,
     /// The stack component that it comes from; `None` for the stack's own source.
     pub component: Option<String>,
+    /// For a hook, what this plan does with it.
+    pub hook: Option<HookStep>,
+    /// Whether it is a hook that renders differently each time, for example with a random name.
+    pub is_volatile: bool,
+    /// For a Secret, the keys that a chart computed from configured secrets, with the names of those secrets.
+    pub derived: BTreeMap<String, Vec<String>>,
     /// The object.
     pub object: Value,
 }
@@ -49,6 +56,9 @@ impl RenderedObject {
             line: None,
             fallback_namespace: None,
             component: None,
+            hook: None,
+            is_volatile: false,
+            derived: BTreeMap::new(),
             object,
         }
     }
@@ -73,7 +83,7 @@ impl RenderedObject {
 pub struct RenderOutput {
     /// Its objects, in order.
     pub objects: Vec<RenderedObject>,
-    /// Helm hook behaviour that honey does not implement: `Job/clean (pre-delete)`.
+    /// The hook events that honey never runs: `Job/clean (pre-delete)`.
     pub unsupported_hooks: Vec<String>,
     /// The inputs that contribute no object.
     pub empty_inputs: Vec<EmptyInput>,
@@ -92,6 +102,7 @@ pub(crate) struct ObjectCollector {
     /// The default namespace for namespaced objects. If empty, the Kubernetes default applies.
     namespace: String,
     budget: Budget,
+    unsupported_hooks: Vec<String>,
 }
 
 impl ObjectCollector {
@@ -102,8 +113,9 @@ impl ObjectCollector {
     /// Reads the objects in `rendered` and returns their number. `template` is the text that it was rendered from, used
     /// to report source locations. Reads nothing once a limit is exceeded.
     pub(crate) fn read(&mut self, display_path: &str, file: &str, template: &str, rendered: &str) -> usize {
-        let before = self.objects.len();
-        if self.budget.is_exhausted() || self.errors.len() >= ERROR_LIMIT || before > OBJECT_LIMIT {
+        let mut count = 0;
+        if self.budget.is_exhausted() || self.errors.len() >= ERROR_LIMIT || self.objects.len() > OBJECT_LIMIT
+        {
             return 0;
         }
         for manifest in manifest::read(display_path, template, rendered, &mut self.budget) {
@@ -114,6 +126,11 @@ impl ObjectCollector {
                     continue;
                 }
             };
+            count += 1;
+            self.unsupported_hooks.extend(hooks::describe_unsupported(&manifest.object));
+            if helm::is_skipped(&manifest.object) {
+                continue;
+            }
             foreign_fields::remove_from(&mut manifest.object);
             let is_scope_guessed =
                 !self.namespace.is_empty() && set_default_namespace(&mut manifest.object, &self.namespace);
@@ -131,28 +148,63 @@ impl ObjectCollector {
                 break;
             }
         }
-        self.objects.len() - before
+        count
     }
 
-    pub(crate) fn finish(mut self) -> Result<Vec<RenderedObject>, Vec<Diagnostic>> {
+    pub(crate) fn finish(mut self) -> Result<RenderOutput, Vec<Diagnostic>> {
         self.errors.extend(find_duplicates(&self.objects).into_iter().take(ERROR_LIMIT));
-        if self.errors.is_empty() { Ok(self.objects) } else { Err(self.errors) }
+        let Self { objects, errors, unsupported_hooks, .. } = self;
+        if errors.is_empty() { Ok(RenderOutput { unsupported_hooks, ..objects.into() }) } else { Err(errors) }
     }
+}
+
+fn identity(entry: &RenderedObject) -> Option<ObjectIdentity> {
+    ObjectIdentity::from_object(&entry.object, &|_, _| None)
+}
+
+/// Removes objects that repeat an earlier one exactly, such as the CRDs of a subchart that is included twice.
+pub fn remove_repetitions(objects: &mut Vec<RenderedObject>) {
+    let mut first = BTreeMap::new();
+    let is_kept: Vec<bool> = (0..objects.len())
+        .map(|at| {
+            let first = *first.entry(identity(&objects[at])).or_insert(at);
+            first == at || objects[first].object != objects[at].object
+        })
+        .collect();
+    let mut is_kept = is_kept.into_iter();
+    objects.retain(|_| is_kept.next() == Some(true));
 }
 
 /// Reports objects that are defined twice, with both locations. Kinds of unknown scope are compared as written.
 pub fn find_duplicates(objects: &[RenderedObject]) -> Vec<Diagnostic> {
-    let mut declared_at: BTreeMap<ObjectIdentity, String> = BTreeMap::new();
+    let mut seen: BTreeMap<ObjectIdentity, Vec<&RenderedObject>> = BTreeMap::new();
     let mut found = Vec::new();
     for entry in objects {
-        let Some(identity) = ObjectIdentity::from_object(&entry.object, &|_, _| None) else { continue };
-        let place = entry.location();
-        if let Some(first) = declared_at.insert(identity.clone(), place.clone()) {
-            let summary = format!("{identity} is defined in both {first} and {place}");
-            found.push(Diagnostic::error(DUPLICATE, summary));
+        let Some(identity) = identity(entry) else { continue };
+        let earlier = seen.entry(identity.clone()).or_default();
+        match earlier.iter().find(|first| !may_share_name(first, entry)) {
+            Some(first) => {
+                let summary =
+                    format!("{identity} is defined in both {} and {}", first.location(), entry.location());
+                found.push(Diagnostic::error(DUPLICATE, summary));
+            }
+            None => earlier.push(entry),
         }
     }
     found
+}
+
+/// Returns whether two objects of one source are hooks of different events, or a hook and an ordinary object without pods.
+fn may_share_name(first: &RenderedObject, second: &RenderedObject) -> bool {
+    let (one, other) = (&first.object, &second.object);
+    let has_pods =
+        ["template", "jobTemplate", "containers"].iter().any(|field| !one["spec"][field].is_null());
+    first.component == second.component
+        && match (helm::is_hook(one), helm::is_hook(other)) {
+            (true, true) => !helm::events(one).any(|event| helm::events(other).any(|same| same == event)),
+            (false, false) => false,
+            _ => !has_pods,
+        }
 }
 
 /// Sets `namespace` on a namespaced object that has none. Returns true if the object was left without one only because

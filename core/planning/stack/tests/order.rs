@@ -34,7 +34,7 @@ fn phase_annotation_overrides_phase_of_kind() {
     let expected = [
         ("settings", "config"),
         ("proxy", "storage"),
-        ("migrate", "jobs"),
+        ("migrate", "workloads"),
         ("web", "workloads"),
         ("seed", "resources"),
     ];
@@ -42,24 +42,26 @@ fn phase_annotation_overrides_phase_of_kind() {
 }
 
 #[test]
-fn helm_hooks_are_ordered_by_weight_then_name() {
-    let hook = |name: &str, weight: &str| {
-        format!(
-            "name: {name}, annotations: {{ helm.sh/hook: pre-install, helm.sh/hook-weight: \"{weight}\" }}"
-        )
-    };
-    let (fill, create, grant, clear) =
-        (hook("fill", "5"), hook("create", "-5"), hook("grant", "5"), hook("clear", "x"));
+fn hooks_of_unsupported_events_are_dropped_before_they_are_checked() {
     let objects = render(&[
-        ("batch/v1", "Job", &fill),
-        ("batch/v1", "Job", &create),
-        ("batch/v1", "Job", &grant),
-        ("batch/v1", "Job", &clear),
-        ("batch/v1", "Job", "name: report"),
+        ("v1", "Pod", "name: Not_Valid, annotations: { helm.sh/hook: test }"),
+        ("batch/v1", "Job", "name: wipe, annotations: { helm.sh/hook: pre-delete }"),
+        ("batch/v1", "Job", "generateName: seed-, annotations: { helm.sh/hook: Post-Install }"),
     ]);
-    let objects = objects.unwrap();
-    let order: Vec<&str> = objects.iter().map(|entry| entry.identity().3).collect();
-    assert_eq!(order, ["create", "report", "clear", "fill", "grant"]);
+    assert_eq!(objects.unwrap().iter().map(|entry| entry.identity().3).collect::<Vec<_>>(), ["seed-hook"]);
+}
+
+#[test]
+fn name_may_repeat_only_for_identical_objects_and_hooks() {
+    let count = |first: &str, second: &str| {
+        render(&[("v1", "ServiceAccount", first), ("v1", "ServiceAccount", second)]).map(|all| all.len()).ok()
+    };
+    let hook = |events: &str| format!("name: a, annotations: {{ helm.sh/hook: '{events}' }}");
+    assert_eq!(count("name: a", "name: a"), Some(1));
+    assert_eq!(count("name: a", &hook("pre-install")), Some(2));
+    assert_eq!(count(&hook("pre-upgrade"), &hook("pre-install")), Some(2));
+    assert_eq!(count(&hook("pre-upgrade"), &hook("pre-install,pre-upgrade")), None);
+    assert_eq!(count("name: a", "name: a, labels: { b: c }"), None);
 }
 
 #[test]

@@ -235,6 +235,7 @@ impl Connections {
 
     /// Resolves desired text containing secrets to bytes. Returns `None` if part of it is still unknown.
     pub(crate) async fn reveal(&self, value: &Value) -> Result<Option<Secret>, Fault> {
+        let value = value.get(honey_model::value::DERIVED).unwrap_or(value);
         if let Some(name) = honey_model::value::as_secret(value) {
             return self.secret(name).await.map(Some);
         }

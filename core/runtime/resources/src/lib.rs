@@ -2,6 +2,7 @@
 //! applied and deleted; its static schema defines how it is compared.
 
 mod certificate;
+mod hook;
 pub mod host;
 pub(crate) mod host_firewall;
 pub mod k3s_server;
@@ -48,8 +49,9 @@ impl HoneyDriver {
             Box::new(kubeconfig::Kubeconfig(connections.clone())),
             Box::new(node_label::NodeLabel(connections.clone())),
             Box::new(node_taint::NodeTaint(connections.clone())),
-            Box::new(kube_object::KubeObject::new(connections.clone())),
-            Box::new(kube_secret::KubeSecret(connections.clone())),
+            Box::new(hook::WithHooks(kube_object::KubeObject::new(connections.clone()), connections.clone())),
+            Box::new(hook::WithHooks(kube_secret::KubeSecret(connections.clone()), connections.clone())),
+            Box::new(hook::HookCleanup(connections.clone())),
             Box::new(lease_program::LeaseProgram {
                 connections: connections.clone(),
                 programs: ports.lease_programs.clone(),

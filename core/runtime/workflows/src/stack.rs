@@ -2,23 +2,23 @@
 
 mod acme;
 mod chart_capabilities;
+mod chart_secrets;
 mod components;
 mod config_references;
 mod derived_values;
 pub(crate) mod empty_inputs;
 mod fetch;
 pub(crate) mod harmless_inputs;
-mod hosts;
 mod image_overrides;
 mod interrupt;
-mod job_order;
 pub(crate) mod lease;
 mod location;
-mod operator_order;
 pub mod proposal;
+mod releases;
 mod remote;
 mod rendering;
 mod secrets;
+mod sources;
 pub(crate) mod start_gate;
 mod user_manifests;
 
@@ -32,11 +32,12 @@ use honey_desired::{Placeholders, StackObject, StackObjects, cluster_label, pull
 use honey_k8s_objects::{active_only, annotations, duplicates, images::image_fields, singleton};
 use honey_model::{
     Active, Address, Diagnostic, ImageReference, Severity, State, codes,
+    helm::{self, Release, Status},
     image::Host,
     kubernetes::{group_of, is_built_in_group},
     text::sanitise,
 };
-use honey_plan_rules::{Draft as CheckInput, checks::Stage, plan_options::PlanOptions};
+use honey_plan_rules::{Draft as CheckInput, checks::Stage, order, plan_options::PlanOptions};
 use honey_ports::cluster::ObjectName;
 use honey_stack::{Catalogue, RenderedObject};
 use serde_json::{Value, json};
@@ -123,9 +124,16 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
     if !missing.is_empty() {
         return Err(FlowError::Diagnostics(missing));
     }
-    let Draft { ordered, hidden, named, order_warnings, hooks, empty_inputs } =
-        draft(env, cache, stack, &catalogue, request).await?;
-    let PhasedObjects { phases, secrets_phase, objects: mut rendered, .. } = ordered;
+    let Draft { ordered, hidden, named, releases, records, hooks, empty_inputs } =
+        match Box::pin(draft(env, cache, stack, &catalogue, request)).await {
+            Err(FlowError::Diagnostics(found))
+                if found.iter().all(|one| one.code == codes::CHART_NEEDS_SECRETS) =>
+            {
+                return Ok(Rendered { diagnostics: found, ..Rendered::default() });
+            }
+            other => other?,
+        };
+    let PhasedObjects { mut phases, secrets_phase, objects: mut rendered, .. } = ordered;
     for entry in &mut rendered {
         duplicates::remove_from(&mut entry.object);
     }
@@ -137,6 +145,10 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
     user_manifests::mark_singletons(&mut rendered, &stack.singletons).map_err(FlowError::Diagnostics)?;
     let checked = CheckInput { manifests: &rendered, ..CheckInput::new(state) };
     unknown.extend(rules::check(env, store, cache, &context, Stage::Annotations, &checked).await?);
+    let prefix = if catalogue.is_plain() { "" } else { components::PHASE_PREFIX };
+    let input = order::Input { stack, prefix, releases: &releases, instance, state };
+    let order_warnings = order::arrange(&mut rendered, &mut phases, &input);
+    rendered.extend(records);
     // From here on the lease image is treated like any other: resolved, followed by standbys and pulled with its
     // registry's credentials.
     lease::add_program_image(&mut rendered, &env.config);
@@ -158,6 +170,9 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
     let new_jobs: Vec<String> = new.into_iter().filter(|job| !placeholder::occurs_in(job)).collect();
     let mut diagnostics: Vec<Diagnostic> =
         order_warnings.into_iter().filter(|_| active.may_run_singletons(instance)).chain(hooks).collect();
+    if !active.may_run_singletons(instance) {
+        diagnostics.extend(releases::standby_warning(&rendered, &releases, instance));
+    }
     if let Some(leader) = follow::leader(active, instance) {
         let active_images = follow::RunningImages::new(state, leader);
         let mut different = follow::follow(&mut rendered, &active_images, ahead);
@@ -201,6 +216,7 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
         .enumerate()
         .filter_map(|(at, entry)| Some((at, entry.fallback_namespace.clone()?)))
         .collect();
+    let hooks = rendered.iter().enumerate().filter_map(|(at, entry)| Some((at, entry.hook?))).collect();
     let components = rendered.iter().enumerate();
     let components = components.filter_map(|(at, entry)| Some((at, entry.component.clone()?))).collect();
     let objects: Vec<StackObject> =
@@ -218,6 +234,9 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
         default_namespaces: homes,
         components,
         placeholders: hidden,
+        releases,
+        hooks,
+        unordered_phase: Some(format!("{prefix}{}", honey_stack::WORKLOADS)),
     };
     Ok(Rendered { objects: Some(objects), kept, new_jobs, empty_inputs, diagnostics })
 }
@@ -234,8 +253,9 @@ struct Draft {
     hidden: Placeholders,
     /// The resolved images of the configuration.
     named: BTreeMap<String, Resolved>,
-    /// Diagnostics about ordering that only the stack's author can decide.
-    order_warnings: Vec<Diagnostic>,
+    releases: Vec<Release>,
+    /// The records of `releases`.
+    records: Vec<RenderedObject>,
     hooks: Option<Diagnostic>,
     empty_inputs: EmptyInputs,
 }
@@ -251,16 +271,26 @@ async fn draft(
     let images = stack.images.values().map(String::as_str);
     let named = resolve::resolve(env, cache, &request.prepared.images, images).await?;
     let parameters = parameters(&env.config, stack, catalogue, &named, request);
-    let main = Rendering::new(catalogue.clone(), parameters, "stack.parameters");
-    let components =
+    let mut main = Rendering::new(catalogue.clone(), parameters, None);
+    let mut components =
         components::open_all(stack, &env.base, &env.config.cluster.k3s).map_err(FlowError::Diagnostics)?;
+    let mut all: Vec<&mut Rendering> =
+        std::iter::once(&mut main).chain(components.iter_mut().map(|one| &mut one.rendering)).collect();
+    let renditions =
+        sources::render(env, &mut all, request.prepared, request.state, request.instance).await?;
     let sources: Vec<&Rendering> =
         std::iter::once(&main).chain(components.iter().map(|component| &component.rendering)).collect();
-    let renditions = request
-        .prepared
-        .render_cached(&main.parameters, || rendering::render(&sources, &interrupt::for_session(env)));
-    interrupt::check(env)?;
-    let renditions = renditions.map_err(FlowError::Diagnostics)?;
+    let (mut releases, mut records) = (Vec::new(), Vec::new());
+    for (source, output) in
+        sources.iter().zip(&renditions).filter(|(one, output)| sources::is_release(one, output))
+    {
+        if source.release.status != Status::Unrecorded {
+            // A catalogue's output also changes with a cutover, which is not an upgrade.
+            let objects = if source.catalogue.is_plain() { &output.objects[..] } else { &[] };
+            records.push(releases::record(&source.release, objects));
+        }
+        releases.push(source.release.clone());
+    }
     // Fetched sources are named as configured: their cache directory differs between machines.
     let empty_inputs = empty_inputs::collect(env.config.stack.as_ref().unwrap_or(stack), &renditions);
     let hooks = rendering::skipped_hooks_note(&renditions);
@@ -275,20 +305,21 @@ async fn draft(
     let others = components.iter_mut().flat_map(|component| &mut component.objects);
     image_overrides::apply_overrides(&mut own.objects, others, &images).map_err(FlowError::Diagnostics)?;
     let mut ordered = own.merge(components).map_err(FlowError::Diagnostics)?;
-    // A Job's position depends on whether it is a migration.
-    user_manifests::mark_migrations(&mut ordered.objects, &stack.migrations)
+    let in_other_mode = || {
+        let charts = sources.iter().filter(|source| source.catalogue.is_chart());
+        let revision = |chart: &Rendering| if chart.release.is_upgrade() { 1 } else { 2 };
+        charts
+            .flat_map(|chart| chart.inspect(revision(chart), &interrupt::for_session(env)).objects)
+            .collect()
+    };
+    user_manifests::mark_migrations(&mut ordered.objects, &stack.migrations, in_other_mode)
         .map_err(FlowError::Diagnostics)?;
-    let mut order_warnings = Vec::new();
-    if catalogue.is_plain() {
-        order_warnings = job_order::arrange(&mut ordered.objects, &ordered.phases, stack);
-        operator_order::arrange(&mut ordered.objects, &ordered.phases, stack);
-    }
     let component_namespaces = stack.components.values().filter_map(|component| component.namespace.as_ref());
     let secret_namespaces = stack.secrets.values().filter_map(|secret| secret.namespace.as_ref());
     for namespace in [&stack.namespace].into_iter().chain(component_namespaces).chain(secret_namespaces) {
         user_manifests::add_namespace(&mut ordered.objects, namespace);
     }
-    Ok(Draft { ordered, hidden, named, order_warnings, hooks, empty_inputs })
+    Ok(Draft { ordered, hidden, named, releases, records, hooks, empty_inputs })
 }
 
 /// Returns whether the stack's objects carry their instance's label. It is the only difference between instances, apart
@@ -305,6 +336,14 @@ pub(crate) async fn has_label(env: &Env) -> Result<bool, FlowError> {
     let stack = fetch_sources(env, stack).await?;
     let catalogue = open(&stack.source, &env.base).map_err(FlowError::Diagnostics)?;
     Ok(catalogue.declaration().parameters.contains_key(LABEL_PARAMETER))
+}
+
+/// Returns the volumes that the stack's catalogue lets a cutover leave behind. Empty if the stack cannot be read.
+pub(crate) async fn disposable_volumes(env: &Env) -> Vec<String> {
+    let Some(stack) = &env.config.stack else { return Vec::new() };
+    let source =
+        fetch_sources(env, stack).await.map_or_else(|_| stack.source.clone(), |one| one.source.clone());
+    open(&source, &env.base).map(|one| one.declaration().disposable_volumes.clone()).unwrap_or_default()
 }
 
 /// Returns the operator's parameters combined with those that honey supplies.
@@ -388,6 +427,7 @@ pub(crate) fn object(entry: RenderedObject, instance: &str, active: &Active, sta
     let is_workload = WORKLOADS.contains(&kind);
     let is_slow = is_workload || entry.gate && takes_time(&object);
     let wait = BLOCKING_KINDS.contains(&kind)
+        || helm::is_task(&object)
         || is_slow && (singleton || !annotations::skips_readiness_wait(&object));
     StackObject { phase: entry.phase, wait, gate: entry.gate || !is_workload, singleton, object }
 }

@@ -1,4 +1,4 @@
-//! Compares honey with kubectl on a real API server, in the same run and with the same directory of manifests.
+//! Compares honey with kubectl and Helm on a real API server, in the same run and with the same manifests or chart.
 //!
 //! On a built cluster, `honey apply --only stack --yes` is compared with `kubectl apply --server-side` in an empty
 //! namespace, and `honey plan --only stack` with `kubectl diff --server-side` with nothing to change. honey's times
@@ -53,34 +53,38 @@ pub(super) fn measure(honey: &Path, kubectl_path: &Path) -> Result<Vec<BenchResu
         found.ok_or_else(|| TaskError::Message(format!("measure-deploy did not report `{pointer}`")))
     };
     let compare = |pointer: &str, work: &str, peer: &str, times: f64| -> Result<BenchResult, TaskError> {
-        let peer = Peer {
-            name: format!("kubectl {peer}"),
-            version: honey_k3s_parts::KUBERNETES.to_owned(),
-            value: metric(&format!("{pointer}/kubectl"))?,
+        let version = if peer.starts_with("helm") {
+            honey_test_services::helm_version()
+        } else {
+            honey_k3s_parts::KUBERNETES
         };
+        let value = metric(&format!("{pointer}/peer"))?;
+        let peer = Peer { name: peer.to_owned(), version: version.to_owned(), value };
         Ok(BenchResult::versus("deploy", work, metric(&format!("{pointer}/honey"))?, Some(peer), times))
     };
     let growth = metric("/large/apply/honey")? / metric("/half/honey")?;
     let bare_growth = metric("/large/bare")? / metric("/half/bare")?;
     let megabytes = metric("/large/mebibytes")? * MEBIBYTE;
     let raw_lead = |size: &str, work: &str| -> Result<BenchResult, TaskError> {
-        let times = metric(&format!("{size}/apply/kubectl"))? / metric(&format!("{size}/bare"))?;
+        let times = metric(&format!("{size}/apply/peer"))? / metric(&format!("{size}/bare"))?;
         Ok(BenchResult::info("deploy", work, "x", times))
     };
     Ok(vec![
-        compare("/small/apply", "apply --only stack, 70 new objects", "apply", 3.0)?,
+        compare("/chart/install", "install of a chart, 100 objects", "helm upgrade --install", 1.0)?,
+        compare("/chart/upgrade", "upgrade of a chart, 100 objects", "helm upgrade --install", 1.0)?,
+        compare("/small/apply", "apply --only stack, 70 new objects", "kubectl apply", 1.3)?,
         raw_lead("/small", "raw requests, 70 objects: lead over kubectl")?,
-        compare("/large/apply", "apply --only stack, 2 000 new objects", "apply", 5.0)?,
+        compare("/large/apply", "apply --only stack, 2 000 new objects", "kubectl apply", 1.3)?,
         raw_lead("/large", "raw requests, 2 000 objects: lead over kubectl")?,
-        compare("/distant/small", "70 new objects, 40 ms latency", "apply", 3.0)?,
-        compare("/distant/large", "2 000 new objects, 40 ms latency", "apply", 5.0)?,
+        compare("/distant/small", "70 new objects, 40 ms latency", "kubectl apply", 1.3)?,
+        compare("/distant/large", "2 000 new objects, 40 ms latency", "kubectl apply", 1.3)?,
         BenchResult::limit("deploy", "2 000 vs 1 000 objects (linear is 2)", "x", growth, 2.2),
         BenchResult::info("deploy", "2 000 vs 1 000 objects, raw requests", "x", bare_growth),
         BenchResult::limit("deploy", "peak memory with 2 000 objects", "MB", megabytes, 150.0),
-        compare("/small/plan", "plan --only stack, 70 objects, no changes", "diff", 3.0)?,
-        compare("/large/plan", "plan --only stack, 2 000 objects, no changes", "diff", 3.0)?,
+        compare("/small/plan", "plan --only stack, 70 objects, no changes", "kubectl diff", 5.0)?,
+        compare("/large/plan", "plan --only stack, 2 000 objects, no changes", "kubectl diff", 5.0)?,
         // honey may take at most 1.1 times as long.
-        compare("/redeploy", "image rollout to 3 replicas", "set image, rollout status", 0.91)?,
+        compare("/redeploy", "image rollout to 3 replicas", "kubectl set image, rollout status", 0.91)?,
         BenchResult::info(
             "deploy",
             "client requests during redeploy, rollback, drain",

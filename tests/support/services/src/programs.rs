@@ -295,6 +295,11 @@ pub fn renderers() -> Result<[PathBuf; 2], ServiceError> {
     Ok([directory(HELM.path()?), directory(KUSTOMIZE.path()?)])
 }
 
+/// Returns the version of the `helm` in [`renderers`].
+pub fn helm_version() -> &'static str {
+    HELM.source.rsplit('@').next().unwrap_or_default()
+}
+
 impl LocalProgram {
     /// Builds the program unless it is cached, and returns its path.
     pub(crate) fn ensure_installed(&self) -> Result<(PathBuf, InstallTime), ServiceError> {

@@ -1,4 +1,4 @@
-//! A pod is ready when it is Ready or has succeeded.
+//! A pod is ready when it is Ready or has succeeded. A Helm hook must have succeeded.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::{condition, failed, is_condition_true, message, progressing};
-use honey_model::{kubernetes::has_ended, text::sanitise};
+use honey_model::{helm, kubernetes::has_ended, text::sanitise};
 
 pub(super) fn readiness(object: &Value) -> Readiness {
     match object["status"]["phase"].as_str() {
@@ -15,6 +15,9 @@ pub(super) fn readiness(object: &Value) -> Readiness {
         Some("Failed") => {
             let text = |field: &str| object["status"][field].as_str().unwrap_or_default();
             failed(sanitise(&format!("the pod failed {} {}", text("reason"), text("message")), 400))
+        }
+        Some("Running") if helm::is_hook(object) && object["metadata"]["ownerReferences"].is_null() => {
+            progressing("the hook is still running")
         }
         _ if is_condition_true(object, "Ready") => Readiness::Ready,
         _ => match stuck_container(object) {

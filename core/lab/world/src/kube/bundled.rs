@@ -79,6 +79,38 @@ pub(super) fn install(state: &mut State, authority: &str) {
     }));
 }
 
+/// Removes the objects of a component that `disable` lists, unless a client has taken them over.
+pub(super) fn disable(state: &mut State, component: &str) {
+    let names: &[&str] = match component {
+        "traefik" => &["traefik"],
+        "servicelb" => &["svclb", "svclb-traefik"],
+        "coredns" => &["coredns", "kube-dns"],
+        "local-storage" => &["local-path", "local-path-provisioner"],
+        "metrics-server" => &["metrics-server"],
+        _ => return,
+    };
+    for (group, plural) in [
+        ("", "services"),
+        ("", "serviceaccounts"),
+        ("apps", "deployments"),
+        ("apps", "daemonsets"),
+        ("apiextensions.k8s.io", "customresourcedefinitions"),
+        ("networking.k8s.io", "ingressclasses"),
+        ("storage.k8s.io", "storageclasses"),
+    ] {
+        for (key, object) in state.snapshot(group, plural) {
+            let is_for_traefik = key.name == "svclb-traefik" || object["spec"]["group"] == "traefik.io";
+            let mut managers = object["metadata"]["managedFields"].as_array().into_iter().flatten();
+            if ["", "kube-system"].contains(&key.namespace.as_str())
+                && (names.contains(&key.name.as_str()) || component == "traefik" && is_for_traefik)
+                && !managers.any(|manager| manager["operation"] == "Apply")
+            {
+                state.remove(&key);
+            }
+        }
+    }
+}
+
 fn definition(group: &str, version: &str, kind: &str) -> Value {
     let singular = kind.to_lowercase();
     let plural = format!("{singular}s");

@@ -96,6 +96,13 @@ impl SimulatedCluster {
         self.0.served.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Removes bundled components, as the `disable` option of k3s does.
+    pub fn disable(&self, components: &[String]) {
+        for component in components {
+            bundled::disable(&mut self.state(), component);
+        }
+    }
+
     /// Returns the cluster's name in the event log.
     pub fn name(&self) -> String {
         self.state().name.clone()

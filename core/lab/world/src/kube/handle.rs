@@ -78,7 +78,7 @@ fn target(state: &State, path: &str) -> Result<Target, StatusError> {
     Ok(Target {
         kind,
         namespace,
-        name: name.map(|name| (*name).to_owned()),
+        name: name.map(|name| percent_encoding::percent_decode_str(name).decode_utf8_lossy().into_owned()),
         subresource: subresource.map(|name| (*name).to_owned()),
     })
 }

@@ -148,9 +148,33 @@ const BUILT_IN: &[Row] = &[
     ("scheduling.k8s.io", "v1", "PriorityClass", "priorityclasses", false, "pc", &[]),
 ];
 
+/// Kinds of version `v1` that are stored as they are and have no effect: group, kind, plural, namespaced.
+const STORED_ONLY: &[(&str, &str, &str, bool)] = &[
+    ("admissionregistration.k8s.io", "MutatingWebhookConfiguration", "mutatingwebhookconfigurations", false),
+    (
+        "admissionregistration.k8s.io",
+        "ValidatingWebhookConfiguration",
+        "validatingwebhookconfigurations",
+        false,
+    ),
+    ("apiregistration.k8s.io", "APIService", "apiservices", false),
+    ("discovery.k8s.io", "EndpointSlice", "endpointslices", true),
+    ("flowcontrol.apiserver.k8s.io", "FlowSchema", "flowschemas", false),
+    ("flowcontrol.apiserver.k8s.io", "PriorityLevelConfiguration", "prioritylevelconfigurations", false),
+    ("node.k8s.io", "RuntimeClass", "runtimeclasses", false),
+    ("storage.k8s.io", "CSIDriver", "csidrivers", false),
+    ("", "PodTemplate", "podtemplates", true),
+    ("", "ReplicationController", "replicationcontrollers", true),
+];
+
 pub(super) fn built_in() -> Vec<ResourceType> {
+    let stored: Vec<Row> = STORED_ONLY
+        .iter()
+        .map(|&(group, kind, plural, namespaced)| (group, "v1", kind, plural, namespaced, "", &[][..]))
+        .collect();
     BUILT_IN
         .iter()
+        .chain(&stored)
         .map(|(group, version, kind, plural, namespaced, short, subresources)| ResourceType {
             group: (*group).to_owned(),
             version: (*version).to_owned(),

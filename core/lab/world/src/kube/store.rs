@@ -74,6 +74,8 @@ pub(super) struct State {
     pub(super) quorum: bool,
     /// Whether controllers and scheduler run.
     pub(super) controllers: bool,
+    /// The namespaces in which a real container could have created a Secret. An empty name stands for all.
+    pub(super) writable_namespaces: std::collections::BTreeSet<String>,
     /// Whether controllers and nodes had nothing to do or wait for, and nothing has changed since.
     pub(super) is_idle: bool,
     pub(super) pods: BTreeMap<String, Runtime>,
@@ -101,6 +103,7 @@ impl State {
             nodes: BTreeMap::new(),
             quorum: true,
             controllers: true,
+            writable_namespaces: [].into(),
             is_idle: false,
             pods: BTreeMap::new(),
             timers: BTreeMap::new(),

@@ -362,6 +362,7 @@ impl Clusters for LabClusters {
         if agent {
             one.node_started(&start, &config, true);
         }
+        simulated.disable(&k3s_flags::list(&config, "disable"));
         simulated.set_controllers(!k3s_flags::is_enabled(&config, "disable-controller-manager"));
         if let Some(member) = one.member(&start.machine.id) {
             member.running = true;

@@ -27,13 +27,22 @@ pub struct Stack {
     #[serde(default)]
     pub singletons: Vec<String>,
     /// Jobs that change data shared by all instances, such as a chart's database migration hook:
-    /// `Job/shop-migrate`. Equivalent to the annotation `honey.dev/active-only: "true"`.
+    /// `Job/shop-migrate`, or `Job/shop-migrate-*` if the name varies. Equivalent to the annotation
+    /// `honey.dev/active-only: "true"`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub migrations: Vec<String>,
+    /// Volumes whose data may be lost, such as a cache: `StatefulSet/redis` or `PersistentVolumeClaim/cache`,
+    /// optionally after a namespace and `/`. Any other volume of the stack stops a cutover or failover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disposable_volumes: Vec<String>,
     /// Make singletons exit if they lose connectivity, so that `honey failover` can take over from machines
     /// that cannot be powered off. Requires `[dns]` and enables its `start-fence`.
     #[serde(default)]
     pub lease: Option<Lease>,
+    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does without `--wait`.
+    /// Set this if the workloads become ready only after such a hook.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub early_post_hooks: bool,
     /// Catalogue parameters or Helm chart values.
     #[serde(default)]
     pub parameters: BTreeMap<String, serde_json::Value>,
@@ -101,6 +110,10 @@ pub struct Component {
     /// manifest does.
     #[serde(default)]
     pub namespace: Option<String>,
+    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does without `--wait`.
+    /// Set this if the workloads become ready only after such a hook.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub early_post_hooks: bool,
     /// Helm chart values.
     #[serde(default)]
     pub parameters: BTreeMap<String, serde_json::Value>,

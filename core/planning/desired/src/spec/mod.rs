@@ -16,6 +16,7 @@
 mod certificate;
 mod deferred;
 mod firewall;
+mod hook_cleanup;
 mod host;
 mod host_firewall;
 mod k3s;
@@ -44,6 +45,7 @@ pub use honey_model::kubernetes::{KUBE_OBJECT, KUBE_SECRET};
 pub use certificate::{CERTIFICATE, CERTIFICATE_KEY, Certificate, ORIGIN_CERTIFICATE, VALID};
 pub use deferred::Deferred;
 pub use firewall::{Direction, FIREWALL, Firewall, FirewallRule, SourceNetwork};
+pub use hook_cleanup::{HOOK_CLEANUP, HookCleanup};
 pub use host::{HOST, Host, LoginKey, StartGate};
 pub use host_firewall::{HOST_FIREWALL, HostFirewall, Rule, SSH};
 pub use k3s::{

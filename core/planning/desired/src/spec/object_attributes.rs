@@ -16,3 +16,6 @@ pub fn lost_claims(attributes: Option<&Value>) -> Vec<String> {
     let claims = attributes.and_then(|attributes| attributes.get(DELETES_CLAIMS));
     claims.and_then(|claims| serde_json::from_value(claims.clone()).ok()).unwrap_or_default()
 }
+
+/// In a desired object: k3s may create it after the plan, in which case its creation takes it over.
+pub const MAY_BE_BUNDLED: &str = "may_be_bundled";

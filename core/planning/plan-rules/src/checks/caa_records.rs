@@ -18,7 +18,7 @@ use super::{
 use crate::facts::{Facts, Query};
 
 pub(super) const CHECK: Check = Check {
-    codes: &[codes::CERTIFICATE_NOT_SERVED],
+    codes: &[codes::CAA_FORBIDS_ISSUER],
     run: |cx, draft, facts| {
         // This lists a whole zone, so skip it if the certificate exists.
         if cx.part.is_some() || !is_awaited(&draft.desired, &draft.observed) {
@@ -62,7 +62,7 @@ fn caa_warning(name: &str, authority: &str, allowed: &[String]) -> Diagnostic {
         "CAA records allow {issuers} to issue certificates for `{name}`; {authority} is not allowed and will reject the request"
     );
     let help = "add a CAA record for that CA at your DNS vendor, or set another `server` in [tls.acme]";
-    Diagnostic::warning(codes::CERTIFICATE_NOT_SERVED, text).with_help(help).at("tls.acme")
+    Diagnostic::warning(codes::CAA_FORBIDS_ISSUER, text).with_help(help).at("tls.acme")
 }
 
 /// Yields `name` and its parent domains, up to and including `zone`.

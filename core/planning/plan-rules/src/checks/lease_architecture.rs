@@ -11,8 +11,7 @@ use crate::{
     facts::Facts,
 };
 
-pub(super) const CHECK: Check =
-    Check { codes: &[codes::NO_LEASE, codes::WOULD_START_SINGLETONS], run: check };
+pub(super) const CHECK: Check = Check { codes: &[codes::NO_LEASE, codes::NO_START_GATE_PROGRAM], run: check };
 
 /// Determines the machines' architectures only if a singleton needs the program.
 fn check(context: &Context<'_>, draft: &Draft<'_>, facts: &Facts) -> Outcome {
@@ -33,7 +32,7 @@ fn finding(instance: &str, why: &str, is_for_lease: bool) -> Diagnostic {
         // The stack was rendered before these machines were observed.
         let text = format!("singletons of `{instance}` cannot keep their start gate: {}", sanitise(why, 200));
         let help = "run `honey apply` again after the machines have joined, which removes it; until then they may not start";
-        return Diagnostic::warning(codes::WOULD_START_SINGLETONS, text).with_help(help).at("stack");
+        return Diagnostic::warning(codes::NO_START_GATE_PROGRAM, text).with_help(help).at("stack");
     }
     let text = format!("singletons of `{instance}` cannot use a lease: {}", sanitise(why, 200));
     let help = "build a multi-architecture lease image with `cargo xtask image` and set it as `image` under `[stack.lease]`";

@@ -14,6 +14,7 @@ mod foreign_state;
 pub mod guard_support;
 mod image_platforms;
 mod in_cluster_registry;
+mod ingress_ports;
 mod invalid_annotations;
 mod invalid_manifests;
 mod invalid_singletons;
@@ -70,7 +71,7 @@ impl Stage {
             Self::State => &[foreign_state::CHECK],
             Self::Manifests => &[invalid_manifests::CHECK, secret_encoding::CHECK],
             Self::Annotations => &[invalid_annotations::CHECK, invalid_singletons::CHECK],
-            Self::Stack => &[unmarked_singletons::CHECK, guard_support::CHECK],
+            Self::Stack => &[unmarked_singletons::CHECK, guard_support::CHECK, ingress_ports::CHECK],
             Self::Observed => &[
                 unmanaged_records::CHECK,
                 record_conflicts::CHECK,
@@ -127,7 +128,7 @@ mod tests {
             .filter(|code| users(*code) > 1)
             .map(|code| format!("{code}: {}", users(code)))
             .collect();
-        // Each of these is one problem with several causes.
-        assert_eq!(shared, ["HNY0649: 2", "HNY0676: 2", "HNY0677: 2", "HNY0827: 3"]);
+        // In each pair, one check reports only errors, which cannot be acknowledged.
+        assert_eq!(shared, ["HNY0649: 2", "HNY0677: 2", "HNY0827: 2"]);
     }
 }

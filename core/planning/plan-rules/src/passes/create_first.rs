@@ -77,7 +77,12 @@ pub(crate) fn order(
         one.address.scope() == instance && (one.kind == HOST || kube_object::is_singleton(&one.desired))
     });
     let removes_servers = !servers.is_empty();
+    let removed = obsolete_matching(state, desired, |address, _| {
+        address.scope() == instance && address.is_in_cluster()
+    });
+    let pre_hooks = desired.releases.iter().flat_map(|release| &release.pre_hooks).cloned().collect();
     let all = [
+        (removed, pre_hooks),
         (servers, names.clone()),
         (old_names, names),
         (old_objects, objects),

@@ -37,8 +37,14 @@ pub fn record_node_data(
     if leaving.is_empty() {
         return Ok(());
     }
-    let volumes = facts.volumes()?.as_deref().unwrap_or_default();
+    let volumes = facts.volumes()?.as_deref();
     for found in leaving {
+        let Some(volumes) = volumes else {
+            found
+                .data
+                .get_or_insert_with(|| "the files of any volumes, which the cluster cannot list".to_owned());
+            continue;
+        };
         let claims = found.outputs["node_name"].as_str().map(|node| claims_on(volumes, node));
         if let Some(claims) = claims.filter(|claims| !claims.is_empty()) {
             found.data = Some(format!("the files of volumes ({})", format_list(&claims, 5)));

@@ -24,6 +24,7 @@ mod rollback_data;
 pub mod scaled_claims;
 mod server_order;
 mod singleton_order;
+mod unordered_jobs;
 
 use server_order::Servers;
 
@@ -81,6 +82,7 @@ impl Stage {
                 Plain(|cx, d| {
                     lost_cluster::defer_obsolete(cx.instance, &d.desired, &mut d.observed, &d.known);
                 }),
+                Plain(unordered_jobs::order),
                 Plain(|_, d| kept_objects::mark(&mut d.known, &d.desired, &d.observed)),
                 Plain(|cx, d| singleton_order::order_after_removals(cx.instance, &mut d.desired, &d.known)),
                 Plain(|cx, d| singleton_order::order_after_guard(cx.instance, &mut d.desired, &d.known)),

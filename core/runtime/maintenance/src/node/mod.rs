@@ -1,6 +1,7 @@
 //! `honey node`: maintains a cluster's machines as Kubernetes nodes and etcd members (runbook 8). One module per
 //! action.
 
+mod claims;
 pub mod drain;
 pub mod list;
 pub mod reboot;

@@ -1,5 +1,4 @@
-//! `honey node replace`: permanently removes a dead server from the cluster so that another machine can take its place
-//! (runbook 8).
+//! `honey node replace`: permanently removes a dead server from the cluster so that another machine can take its place.
 //!
 //! This module fences the machine, removes its node and etcd member, and restarts its singletons elsewhere. An ordinary
 //! plan creates and joins the new machine: [`honey_workflows::action::plan`] with `replace` in its options.
@@ -32,7 +31,7 @@ use honey_workflows::{
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Node, NodeSubject, Nodes, drain::NodeRun, step::NodeStep};
+use super::{Node, NodeSubject, Nodes, claims, drain::NodeRun, step::NodeStep};
 
 /// Options for a replacement.
 #[derive(Clone, Copy, Debug, Default)]
@@ -342,6 +341,15 @@ async fn perform(
             fenced(&session.env, &session.store, &instance, &server, options).await.map(|how| json!(how))
         })
         .await?;
+    let (cluster, context) = (nodes.cluster.as_ref(), &nodes.context);
+    let lost = procedure.step(NodeStep::FindClaims, async {
+        if options.delete_volumes {
+            claims::find(cluster, context, &node.object).await
+        } else {
+            Ok(json!([]))
+        }
+    });
+    let lost = lost.await?;
     let name = node.kubernetes_name.clone();
     // Journal this value before deleting the records from which it is derived.
     let is_another_named = procedure
@@ -357,6 +365,13 @@ async fn perform(
         })
         .await?
         == true;
+    if lost != json!([]) {
+        let state = session.store.state().await?;
+        let applied: Vec<&Value> = honey_desired::objects::recorded(&state, &instance).collect();
+        let recreate =
+            async { claims::recreate(cluster, context, &lost, &applied).await.map(|()| Value::Null) };
+        procedure.step(NodeStep::RecreateClaims, recreate).await?;
+    }
     procedure
         .step(NodeStep::ForgetMachine, async {
             session.env.own.connections.forget(&server.target).await?;

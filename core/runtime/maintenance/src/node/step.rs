@@ -28,6 +28,11 @@ pub(super) enum NodeStep {
     RemoveNode,
     #[serde(rename = "forget the machine")]
     ForgetMachine,
+    /// Records the claims whose volumes are lost, while the node still shows which they are.
+    #[serde(rename = "find claims")]
+    FindClaims,
+    #[serde(rename = "re-create claims")]
+    RecreateClaims,
 }
 
 impl ProcedureStep for NodeStep {
@@ -44,6 +49,8 @@ impl ProcedureStep for NodeStep {
             Self::Fence => "fence the machine",
             Self::RemoveNode => "remove the node",
             Self::ForgetMachine => "forget the machine's host key",
+            Self::FindClaims => "find the claims of its volumes",
+            Self::RecreateClaims => "re-create the claims of its volumes",
         };
         title.to_owned()
     }

@@ -25,7 +25,10 @@ use honey_cluster_ops::{
     epoch, guard, migration, pod_termination, recorded::name_of, schedule, settings_digests, singleton::start,
 };
 use honey_connections::connect::Connections;
-use honey_desired::spec::{self, Deferred, KUBE_OBJECT, object_attributes::TAKES_OVER};
+use honey_desired::spec::{
+    self, Deferred, KUBE_OBJECT,
+    object_attributes::{MAY_BE_BUNDLED, TAKES_OVER},
+};
 use honey_k8s_objects::{
     active_only,
     guard::{is_open, is_policy, with_open},
@@ -111,6 +114,7 @@ impl Kind for KubeObject {
                 ("instance".to_owned(), locator("The instance that it belongs to")),
                 ("singleton".to_owned(), locator("Runs on the active instance only")),
                 ("autoscaled".to_owned(), locator("An autoscaler in the stack controls its replica count")),
+                (MAY_BE_BUNDLED.to_owned(), locator("Takes over the object if k3s has created it")),
                 ("object".to_owned(), complete),
                 ("uses".to_owned(), uses),
             ]
@@ -289,6 +293,11 @@ impl Kind for KubeObject {
             }
         }
         let mut owners = planned_owners(request);
+        if request.action == ApplyAction::Create
+            && request.desired.is_some_and(|one| one[MAY_BE_BUNDLED] == true)
+        {
+            owners = cluster.conflicting_owners(context, &effective.object).await?;
+        }
         if desired.singleton {
             // honey always takes over a singleton's replica count.
             let now = cluster.conflicting_owners(context, &effective.object).await?;

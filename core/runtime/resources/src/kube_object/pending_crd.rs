@@ -88,7 +88,9 @@ impl KindRetry {
 
     /// Sleeps briefly after a possibly transient error. Returns any other error.
     async fn wait_or_fail(&self, context: &CallContext, fault: Fault) -> Result<(), Fault> {
-        if !self.is_custom || !NOT_READY_CODES.contains(&fault.code) {
+        // A webhook that is still starting can also block a built-in kind.
+        let may_pass = self.is_custom || fault.code == codes::WEBHOOK_UNREACHABLE;
+        if !may_pass || !NOT_READY_CODES.contains(&fault.code) {
             return Err(fault);
         }
         if self.started.elapsed() >= KIND_TIMEOUT {

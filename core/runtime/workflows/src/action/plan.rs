@@ -9,13 +9,14 @@ use honey_plan::{Plan, Purpose};
 use honey_plan_rules::{
     Context, Draft, Sizes, checks,
     passes::{self, objects_in_use},
-    plan_operations,
+    plan_operations, releases,
 };
 
 use crate::{
     FencingState, FlowError, PlanCache, Session, epoch,
     phase::{
         cluster::access::renew_if_rejected,
+        desired::prepared::Prepared,
         drift::outage,
         machine::size,
         observe::{ObservationResult, observe_part},
@@ -123,7 +124,8 @@ fn is_observation_failure<T>(result: &Result<T, FlowError>) -> bool {
     matches!(result, Err(FlowError::Diagnostics(found)) if found.iter().any(|one| one.code == codes::NOT_OBSERVABLE))
 }
 
-/// Plans everything, or the selected part and its dependencies.
+/// Plans everything, or the selected part and its dependencies. Repeats that until the part and the revisions of the
+/// Helm releases are settled.
 async fn plan_selection(
     session: &Session,
     context: Context<'_>,
@@ -137,22 +139,47 @@ async fn plan_selection(
             compare(session, &Context { part: Some(&part), ..context }, prepared_state).await?;
         return Ok((Plan { revision: Some(revision), ..plan }, desired, observed));
     }
-    let Some(selection) = &options.only else {
-        let prepared = prepare::prepare(&session.env, &session.cache).await?;
-        let prepared_state = prepare::build_any(session, &prepared, instance, active, state, ahead).await?;
-        return compare(session, &context, prepared_state).await;
-    };
     let mut also: BTreeSet<Address> = options.changed.iter().cloned().collect();
+    let mut releases = Vec::new();
     loop {
-        let request = partial_plan::BuildRequest { session, instance, active, state, ahead };
-        let (prepared_state, part) = partial_plan::build(request, selection, &also).await?;
+        let (build, part) = match &options.only {
+            Some(selection) => {
+                let request = partial_plan::BuildRequest {
+                    session,
+                    instance,
+                    active,
+                    state,
+                    ahead,
+                    releases: &releases,
+                };
+                partial_plan::build(request, selection, &also)
+                    .await
+                    .map(|(build, part)| (build, Some(part)))?
+            }
+            None => {
+                let prepared = prepare::prepare(&session.env, &session.cache).await?;
+                let prepared = Prepared { releases: releases.clone(), ..prepared };
+                (prepare::build_any(session, &prepared, instance, active, state, ahead).await?, None)
+            }
+        };
+        if let Some(next) = releases::advance_edited(&build.desired, state, part.as_ref()) {
+            releases = next;
+            continue;
+        }
         let (plan, desired, observed) =
-            compare(session, &Context { part: Some(&part), ..context }, prepared_state).await?;
+            compare(session, &Context { part: part.as_ref(), ..context }, build).await?;
+        let next = releases::advance(&desired, &plan.operations, state).filter(|_| !options.without_upgrades);
         // If a resource that was only read needs a change, plan again with its dependencies observed too.
-        let grown = part.additional_changes(&plan);
-        if grown.is_empty() {
+        let mut grown = BTreeSet::new();
+        if let Some(part) = &part {
+            grown = part.additional_changes(&plan);
+            let records = releases::changed_records(&desired, &plan.operations).into_iter();
+            grown.extend(records.filter(|one| !also.contains(one) && !part.selection().selects(one)));
+        }
+        if next.is_none() && grown.is_empty() {
             return Ok((plan, desired, observed));
         }
+        releases = next.unwrap_or(releases);
         also.extend(grown);
     }
 }

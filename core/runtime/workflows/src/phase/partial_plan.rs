@@ -10,7 +10,7 @@ use honey_k8s_objects::{
 };
 use honey_model::{
     Active, Address, Desired, Diagnostic, Digest, MACHINE, Resource, State, address::IN_CLUSTER, codes,
-    kube_object, value,
+    helm::Release, kube_object, value,
 };
 use honey_plan::{PlanScope, Selection};
 
@@ -40,6 +40,7 @@ pub(crate) struct BuildRequest<'a> {
     pub(crate) active: &'a Active,
     pub(crate) state: &'a State,
     pub(crate) ahead: bool,
+    pub(crate) releases: &'a [Release],
 }
 
 /// Returns the desired state and the part to plan: the selection plus `also`.
@@ -57,6 +58,7 @@ pub(crate) async fn build(
         let desired = &build.desired;
         let mut also: BTreeSet<Address> =
             also.iter().cloned().chain(required_firewalls(selection, desired)).collect();
+        also.extend(required_hooks(desired, |record| also.contains(record) || selection.selects(record)));
         let named = PlanScope::resolve(selection, desired, request.state, &also, &dependencies);
         also.extend(required_lease_programs(&named, desired));
         also.extend(required_migrations(&named, desired, request.state));
@@ -109,6 +111,7 @@ pub(crate) async fn build(
 
 impl BuildRequest<'_> {
     async fn build(&self, prepared: &Prepared) -> Result<DesiredBuild, FlowError> {
+        let prepared = &Prepared { releases: self.releases.to_vec(), ..prepared.clone() };
         prepare::build_any(self.session, prepared, self.instance, self.active, self.state, self.ahead).await
     }
 
@@ -146,6 +149,14 @@ fn required_firewalls(selection: &Selection, desired: &Desired) -> Vec<Address> 
         !machines.is_empty() && machines.iter().all(|machine| selection.selects(machine))
     };
     firewalls.filter(named).map(|firewall| firewall.address.clone()).collect()
+}
+
+/// Returns everything that the install or upgrade of a release must apply if its record `is_planned`.
+fn required_hooks(desired: &Desired, is_planned: impl Fn(&Address) -> bool) -> Vec<Address> {
+    let releases = desired.releases.iter().filter(|one| one.record.iter().any(&is_planned));
+    let is_forced =
+        |address: &&Address| desired.resources.get(*address).is_some_and(|one| one.lifecycle.run.is_forced());
+    releases.flat_map(|one| one.hooks.iter().chain(&one.objects)).filter(is_forced).cloned().collect()
 }
 
 /// Returns the lease programs that the part's singletons start with. One installed by an earlier honey release may lack

@@ -58,7 +58,7 @@ async fn gather(env: &Env, cache: &PlanCache) -> Result<Prepared, FlowError> {
     let named = env.config.stack.iter().flat_map(|stack| stack.images.values().map(String::as_str));
     let (edge, _) =
         futures::try_join!(edge(env), image::resolve::resolve(env, cache, &ImageSelection::All, named))?;
-    Ok(Prepared { edge, images: ImageSelection::All, render_cache: None })
+    Ok(Prepared { edge, images: ImageSelection::All, ..Prepared::default() })
 }
 
 /// Builds the desired state, even if no instance is configured: shared resources and values need none.
@@ -115,6 +115,7 @@ pub async fn desired(
     };
     let mut desired = build_desired(env, instance, active, lookups)?;
     k3s_lists::keep_order(&mut desired, state);
+    kept.extend(honey_plan_rules::releases::finished_hooks(&desired, state, instance));
     kept.extend(networks_in_use(&desired, state));
     Ok(DesiredBuild { desired, kept, new_jobs, empty_inputs, diagnostics, sizes })
 }

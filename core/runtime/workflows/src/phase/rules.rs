@@ -368,7 +368,7 @@ mod tests {
         shop.dns.set_record("shop.example", "CAA", &["0 issue \"other.example\""]);
         let diagnostic = check().await.unwrap();
         let text = "CAA records allow other.example to issue certificates for `www.shop.example`";
-        assert!(diagnostic.code == "HNY0676" && diagnostic.summary.starts_with(text), "{diagnostic:?}");
+        assert!(diagnostic.code == "HNY0628" && diagnostic.summary.starts_with(text), "{diagnostic:?}");
         let host = caa_records::authority().unwrap();
         let both = [host.split_once('.').unwrap().1, "other.example"].map(|one| format!("0 issue \"{one}\""));
         shop.dns.set_record("shop.example", "CAA", &both.each_ref().map(String::as_str));

@@ -4,9 +4,12 @@ use std::path::Path;
 
 use honey_config::schema::{Component, K3s, Stack};
 use honey_model::{Diagnostic, codes};
-use honey_stack::{DEFINITIONS, Declaration, RenderedObject, find_duplicates};
+use honey_stack::{DEFINITIONS, Declaration, RenderedObject, find_duplicates, remove_repetitions};
 
 use super::{chart_capabilities, location::open, rendering::Rendering};
+
+/// The prefix of the components' phases if the main source defines its own order.
+pub(super) const PHASE_PREFIX: &str = "components: ";
 
 pub(super) struct PhasedObjects {
     /// Names of the phases, in order.
@@ -36,7 +39,7 @@ impl PhasedObjects {
     /// that later workloads can use them. Their CRDs then come first, because any phase may contain custom resources.
     ///
     /// # Errors
-    /// HNY0634 if two sources contain the same object.
+    /// HNY0634 if two sources define the same object differently.
     pub(super) fn merge(mut self, components: Vec<Self>) -> Result<Self, Vec<Diagnostic>> {
         for component in components {
             let Self { mut phases, mut objects, .. } = component;
@@ -62,6 +65,7 @@ impl PhasedObjects {
         }
         let place = |entry: &RenderedObject| self.phases.iter().position(|phase| *phase == entry.phase);
         self.objects.sort_by_key(place);
+        remove_repetitions(&mut self.objects);
         let duplicates = find_duplicates(&self.objects);
         if duplicates.is_empty() { Ok(self) } else { Err(duplicates) }
     }
@@ -69,7 +73,7 @@ impl PhasedObjects {
 
 /// Returns the name of a component phase for use when the main source defines its own order.
 fn component_phase(phase: &str) -> String {
-    format!("components: {phase}")
+    format!("{PHASE_PREFIX}{phase}")
 }
 
 pub(super) struct OpenComponent<'a> {
@@ -128,8 +132,7 @@ fn open_component<'a>(
     let namespace = component.namespace.as_ref().unwrap_or(&stack.namespace);
     let release = component.release.as_deref().unwrap_or(name);
     let catalogue = chart_capabilities::add_to(catalogue.with_release(release, namespace), k3s);
-    let place = format!("stack.components.{name}.parameters");
-    let rendering = Rendering::new(catalogue, component.parameters.clone(), place);
+    let rendering = Rendering::new(catalogue, component.parameters.clone(), Some(name));
     Ok(OpenComponent { name, source: &component.source, rendering })
 }
 
@@ -225,9 +228,9 @@ mod tests {
         let components = json!({ "cache": { "source": "cache.yaml" } });
         let stack = json!({ "source": "k8s", "namespace": "shop", "components": components });
         let stack = serde_json::from_value(stack).unwrap();
-        let component = open_all(&stack, directory.path(), &K3s::default()).unwrap().remove(0);
+        let mut component = open_all(&stack, directory.path(), &K3s::default()).unwrap().remove(0);
         let rendition =
-            render(&[&component.rendering], &honey_stack::Interrupt::default()).unwrap().remove(0);
+            render(&[&mut component.rendering], &honey_stack::Interrupt::default()).unwrap().remove(0);
         assert_eq!(component.ordered(rendition.objects).objects[0].component.as_deref(), Some("cache"));
     }
 

@@ -6,12 +6,16 @@ use std::collections::BTreeMap;
 use honey_desired::{Placeholders, insert_placeholders, with_other_placeholders};
 use honey_model::{
     Diagnostic, Severity, codes,
+    helm::{Release, Status},
     text::{format_list, sanitise},
 };
 use honey_stack::{Catalogue, Interrupt, RenderOutput, defined};
 use serde_json::Value;
 
-use super::derived_values::check_derived_values;
+use super::{
+    chart_secrets::{self, ChartSecret},
+    derived_values::check_derived_values,
+};
 
 type RenderResult = Result<RenderOutput, Vec<Diagnostic>>;
 
@@ -20,38 +24,65 @@ pub(super) struct Rendering {
     pub(super) parameters: BTreeMap<String, Value>,
     /// The placeholders that replace references in `parameters`.
     pub(super) references: Placeholders,
+    /// The secrets among `references` whose values a chart receives.
+    pub(super) secrets: Vec<ChartSecret>,
+    /// The release that the source is, if it is a chart or has hooks.
+    pub(super) release: Release,
     /// The configuration key of `parameters`.
     place: String,
 }
 
 impl Rendering {
-    /// Creates a rendering with placeholders for references. `place` is the configuration key of `parameters`.
+    /// Prepares the install of a component or the stack's own source, with placeholders for references.
     pub(super) fn new(
         catalogue: Catalogue,
         mut parameters: BTreeMap<String, Value>,
-        place: impl Into<String>,
+        component: Option<&str>,
     ) -> Self {
         let references = insert_placeholders(&mut parameters);
-        Self { catalogue, parameters, references, place: place.into() }
+        let place = component
+            .map_or("stack.parameters".to_owned(), |name| format!("stack.components.{name}.parameters"));
+        let (name, namespace) = catalogue.release();
+        let release = Release {
+            component: component.map(str::to_owned),
+            name: name.to_owned(),
+            namespace: namespace.to_owned(),
+            revision: 1,
+            status: Status::Due,
+        };
+        Self { catalogue, parameters, references, secrets: Vec::new(), release, place }
+    }
+
+    /// Renders the source at `revision`, only to see which objects it has. They may contain secrets.
+    pub(super) fn inspect(&self, revision: u64, interrupt: &Interrupt) -> RenderOutput {
+        let catalogue = self.catalogue.clone().with_interrupt(interrupt.clone()).with_revision(revision);
+        catalogue
+            .for_inspection()
+            .render_all(&chart_secrets::reveal(&self.parameters, &self.secrets))
+            .unwrap_or_default()
     }
 
     /// Renders the source for a cluster that also serves `kinds`. With `None`, renders for inspection only.
     fn render(&self, kinds: Option<&[String]>, interrupt: &Interrupt) -> RenderResult {
+        let Some(kinds) = kinds else { return Ok(self.inspect(self.release.revision, interrupt)) };
         let catalogue = self.catalogue.clone().with_interrupt(interrupt.clone());
-        let Some(kinds) = kinds else {
-            return catalogue.for_inspection().render_all(&self.parameters);
+        let catalogue = catalogue.with_revision(self.release.revision).with_api_versions(kinds);
+        let inspect =
+            |parameters: &BTreeMap<String, Value>| catalogue.clone().for_inspection().render_all(parameters);
+        let render = |parameters: &BTreeMap<String, Value>| {
+            let rendered = catalogue.render_all(parameters)?;
+            // Templates written for honey already expect placeholders.
+            if self.references.len() == self.secrets.len() || !catalogue.is_plain() {
+                return Ok(rendered);
+            }
+            let others = inspect(&with_other_placeholders(parameters, &self.references))?;
+            let errors = check_derived_values(&rendered.objects, &others.objects, &self.place);
+            if errors.is_empty() { Ok(rendered) } else { Err(errors) }
         };
-        let catalogue = catalogue.with_api_versions(kinds);
-        let rendered = catalogue.render_all(&self.parameters)?;
-        // Templates written for honey already expect placeholders.
-        if self.references.is_empty() || !catalogue.is_plain() {
-            return Ok(rendered);
+        match self.secrets.is_empty() {
+            true => render(&self.parameters),
+            false => chart_secrets::render(&self.parameters, &self.secrets, &self.place, render, inspect),
         }
-        let others = catalogue
-            .for_inspection()
-            .render(&with_other_placeholders(&self.parameters, &self.references))?;
-        let errors = check_derived_values(&rendered.objects, &others, &self.place);
-        if errors.is_empty() { Ok(rendered) } else { Err(errors) }
     }
 }
 
@@ -60,7 +91,7 @@ impl Rendering {
 /// # Errors
 /// Returns the errors of all sources.
 pub(super) fn render(
-    sources: &[&Rendering],
+    sources: &[&mut Rendering],
     interrupt: &Interrupt,
 ) -> Result<Vec<RenderOutput>, Vec<Diagnostic>> {
     render_each(sources.len(), |source, kinds| sources[source].render(kinds, interrupt))
@@ -72,7 +103,7 @@ pub(super) fn skipped_hooks_note(rendered: &[RenderOutput]) -> Option<Diagnostic
     let all: Vec<String> = all.map(|hook| sanitise(hook, 200)).collect();
     let text = format!("these chart hooks are skipped: {}", format_list(&all, 12));
     let warning = Diagnostic::warning(codes::HOOKS_SKIPPED, text)
-        .with_help("honey runs only install and upgrade hooks, and does not delete them afterwards")
+        .with_help("honey runs only install and upgrade hooks")
         .at("stack");
     (!all.is_empty()).then_some(Diagnostic { severity: Severity::Note, ..warning })
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use honey_config::Config;
 use honey_desired::{Placeholders, fill_secret, spec::MANIFEST_SECRET_PREFIX};
-use honey_model::{Fault, Secret, SecretName, value};
+use honey_model::{Fault, Run, Secret, SecretName, value};
 use honey_ports::Secrets;
 use honey_stack::RenderedObject;
 use serde_json::{Map, Value, json};
@@ -39,6 +39,21 @@ pub(super) async fn store_values(
         let mut data = Map::new();
         for (field, bytes) in values {
             let text = std::str::from_utf8(&bytes).unwrap_or_default();
+            if let Some(sources) = entry.derived.get(&field) {
+                let mut parts = Vec::new();
+                for (piece, is_placeholder) in split(&bytes, hidden) {
+                    parts.extend(match is_placeholder {
+                        true => fill_secret(config, hidden, &String::from_utf8_lossy(piece))
+                            .map_err(FlowError::rejected)?,
+                        false => Some(value::secret(&named(secrets, &Secret::new(piece), key).await?, None)),
+                    });
+                }
+                // Rejects a reference that the chart has encoded.
+                fill_secret(config, hidden, text).map_err(FlowError::rejected)?;
+                let sources: Vec<Value> = sources.iter().map(|name| value::secret(name, None)).collect();
+                data.insert(field, json!({ value::DERIVED: { "$concat": parts }, "from": sources }));
+                continue;
+            }
             let named = match fill_secret(config, hidden, text).map_err(FlowError::rejected)? {
                 Some(filled) => filled,
                 // An empty value is not secret and cannot be stored.
@@ -47,12 +62,38 @@ pub(super) async fn store_values(
             };
             data.insert(field, named);
         }
+        if let Some(step) = entry.hook.as_mut().filter(|step| step.run == Run::IfMissing)
+            && data.values().any(has_configured_secret)
+        {
+            // Otherwise a rotation would not reach the Secret of an install hook.
+            step.run = Run::IfChanged;
+        }
         if let Some(object) = entry.object.as_object_mut() {
             object.remove("stringData");
             object.insert("data".to_owned(), Value::Object(data));
         }
     }
     Ok(())
+}
+
+fn has_configured_secret(value: &Value) -> bool {
+    let mut found = false;
+    value::visit_secrets(value, &mut |name, _| found |= !name.starts_with(MANIFEST_SECRET_PREFIX));
+    found
+}
+
+/// Splits `bytes` into placeholders and the non-empty pieces between them. The flag marks a placeholder.
+fn split<'a>(bytes: &'a [u8], placeholders: &Placeholders) -> Vec<(&'a [u8], bool)> {
+    let text = std::str::from_utf8(bytes).unwrap_or_default();
+    let found: BTreeMap<usize, &str> = placeholders.keys().flat_map(|one| text.match_indices(one)).collect();
+    let (mut pieces, mut from) = (Vec::new(), 0);
+    for (at, placeholder) in found {
+        pieces.extend([(&bytes[from..at], false), (placeholder.as_bytes(), true)]);
+        from = at + placeholder.len();
+    }
+    pieces.push((&bytes[from..], false));
+    pieces.retain(|(piece, _)| !piece.is_empty());
+    pieces
 }
 
 /// Returns a Secret's decoded values by key, merged as the API server does. Returns `None` if one is not base64.

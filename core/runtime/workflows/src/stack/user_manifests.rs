@@ -48,19 +48,24 @@ pub(super) fn mark_singletons(
     if errors.is_empty() { Ok(()) } else { Err(errors) }
 }
 
-/// Marks the Jobs listed in `migrations`, as `migrate` or `Job/migrate`.
+/// Marks the Jobs listed in `migrations`, as `migrate`, `Job/migrate` or `Job/migrate-*`. `others` returns the objects
+/// that charts render only for an install or only for an upgrade.
 ///
 /// # Errors
 /// HNY0688 for each name that matches no Job.
 pub(super) fn mark_migrations(
     objects: &mut [RenderedObject],
     migrations: &[String],
+    others: impl Fn() -> Vec<RenderedObject>,
 ) -> Result<(), Vec<Diagnostic>> {
     let mut errors = Vec::new();
     for named in migrations {
-        let is_match =
-            |entry: &RenderedObject| is_job(&entry.object) && singleton::has_name(&entry.object, named);
-        if !objects.iter().any(is_match) {
+        let is_match = |entry: &RenderedObject| {
+            let prefix = named.trim_start_matches("Job/").strip_suffix('*');
+            let has_prefix = prefix.is_some_and(|prefix| entry.identity().3.starts_with(prefix));
+            is_job(&entry.object) && (has_prefix || singleton::has_name(&entry.object, named))
+        };
+        if !objects.iter().any(is_match) && !others().iter().any(is_match) {
             let jobs = objects.iter().filter(|entry| is_job(&entry.object));
             let known = jobs.map(|entry| format!("Job/{}", entry.identity().3)).collect();
             errors.push(

@@ -1,5 +1,5 @@
-//! Benchmarks honey against kubectl on a real API server: applying 70 objects, applying 2 000 objects, and changing one
-//! workload's image. The applies are repeated with network latency. Finally a second node joins, and a client sends
+//! Benchmarks honey on a real API server: against Helm with a chart of 100 objects, and against kubectl applying 70
+//! objects, applying 2 000 objects, and changing one workload's image. The applies are repeated with network latency. Finally a second node joins, and a client sends
 //! requests while honey changes the workload that serves them.
 //! The test hosts run the k3s substitute, with real etcd, Kubernetes and pods. The namespace is recreated before each
 //! apply. honey is invoked as a user would invoke it on an existing cluster, so its time includes the plan, the
@@ -29,10 +29,11 @@ use honey_cluster_tests::{
 use honey_test_hosts::{Link, TestHost};
 use serde_json::{Value, json};
 
-use crate::objects::{NAMESPACE, PORT, manifests, web, write, write_site, write_web};
+use crate::objects::{NAMESPACE, PORT, manifests, web, write, write_chart, write_site, write_web};
 
 /// The number of objects in the small stack, excluding the namespace.
 const SMALL: usize = 70;
+const CHART: usize = 100;
 const LARGE: usize = 2000;
 const ROUNDS: usize = 5;
 /// The number of measured rounds for cases that take minutes.
@@ -49,6 +50,7 @@ fn main() -> Result<(), String> {
     cluster.operator.use_honey(&honey);
     let bench = Bench { operator: &cluster.operator, kubectl };
     bench.build_cluster();
+    let chart = bench.measure_chart();
     // Each stack contains all objects of the previous one, so an apply only creates objects.
     let small = bench.measure_stack(SMALL, ROUNDS);
     let small_with_latency = bench.measure_with_latency(cluster.server(1), SMALL, SLOW_ROUNDS);
@@ -61,6 +63,7 @@ fn main() -> Result<(), String> {
     println!(
         "{}",
         json!({
+            "chart": chart,
             "small": small,
             "half": half_stack,
             "large": large,
@@ -76,7 +79,7 @@ fn main() -> Result<(), String> {
 #[derive(Clone, Copy, Debug)]
 struct Timings {
     honey: f64,
-    kubectl: f64,
+    peer: f64,
 }
 
 struct Bench<'a> {
@@ -85,7 +88,7 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Builds a single-server cluster with the small stack.
+    /// Builds a single-server cluster with the smallest stack.
     fn build_cluster(&self) {
         let operator = self.operator;
         operator.edit("servers = 3", "servers = 1");
@@ -95,8 +98,43 @@ impl Bench<'_> {
             "[plugins.generic-ssh]",
             &format!("[stack]\nsource = \"k8s\"\nnamespace = \"{NAMESPACE}\"\n\n[plugins.generic-ssh]"),
         );
+        write(operator, 7);
+        operator.honey(&["apply", "--yes"]).success();
+    }
+
+    /// Returns the median times of installing and upgrading a chart. Each round starts without the release.
+    fn measure_chart(&self) -> Value {
+        let operator = self.operator;
+        let helm = honey_test_services::renderers().expect("helm is available")[0].join("helm");
+        std::os::unix::fs::symlink(&helm, operator.home().join("bin/helm")).expect("link helm");
+        write_chart(operator, CHART);
+        let plain = std::fs::read_to_string(operator.project().join("honey.toml")).expect("honey.toml");
+        let kubeconfig = operator.kubeconfig("home").display().to_string();
+        let mut steps = [Vec::new(), Vec::new()];
+        for round in 1..=ROUNDS {
+            for (level, timings) in steps.iter_mut().enumerate() {
+                let line = format!(
+                    "upgrade --install bench chart --create-namespace --namespace=helm-{round} --set=level={level} \
+                     --kubeconfig={kubeconfig}"
+                );
+                let (result, peer, _) = operator.measure_program(&helm, &line.split(' ').collect::<Vec<_>>());
+                result.success();
+                operator.write("project/honey.toml", &plain);
+                operator.edit(
+                    &format!("source = \"k8s\"\nnamespace = \"{NAMESPACE}\""),
+                    &format!("source = \"chart\"\nnamespace = \"{NAMESPACE}\"\nparameters.level = {level}"),
+                );
+                let (honey, _) = self.time_honey(&["apply", "--only", "stack", "--yes"]);
+                timings.push(Timings { honey, peer: peer.as_secs_f64() });
+                eprintln!("chart, step {level}: {:?}", timings.last());
+            }
+            operator.write("project/honey.toml", &plain);
+            operator.honey(&["apply", "--yes"]).success();
+            operator.kubectl(&["delete", "namespace", &format!("helm-{round}")]).success();
+        }
         write(operator, SMALL);
         operator.honey(&["apply", "--yes"]).success();
+        json!({ "install": medians(&steps[0]), "upgrade": medians(&steps[1]) })
     }
 
     /// Returns the median times of `rounds` alternating applies by each tool, and of a plan or diff after each tool's
@@ -117,7 +155,7 @@ impl Bench<'_> {
             self.reset_namespace();
             let (honey, mebibytes) = self.time_honey(&["apply", "--only", "stack", "--yes"]);
             peak_mebibytes = peak_mebibytes.max(mebibytes);
-            applies.push(Timings { honey, kubectl });
+            applies.push(Timings { honey, peer: kubectl });
             eprintln!("{size} objects: {:?}, baseline {:?}, {mebibytes} MiB", applies.last(), bare.last());
         }
         self.wait_for_deployments();
@@ -128,7 +166,7 @@ impl Bench<'_> {
         json!({
             "apply": medians(&applies),
             "bare": median(bare),
-            "plan": { "honey": median(plans), "kubectl": median(diffs) },
+            "plan": { "honey": median(plans), "peer": median(diffs) },
             "mebibytes": peak_mebibytes,
         })
     }
@@ -148,7 +186,7 @@ impl Bench<'_> {
         let round = |_| {
             let kubectl = delayed(&|| self.time_kubectl(&["apply", "--server-side", "-f", "k8s"]));
             let honey = delayed(&|| self.time_honey(&["apply", "--only", "stack", "--yes"]).0);
-            let pair = Timings { honey, kubectl };
+            let pair = Timings { honey, peer: kubectl };
             eprintln!("{size} objects, {ROUND_TRIP:?} round trip: {pair:?}");
             pair
         };
@@ -189,7 +227,7 @@ impl Bench<'_> {
             let image = format!("web=docker.io/library/answer:{tag}");
             let set = ["--namespace", NAMESPACE, "set", "image", "deployment/by-kubectl", &image];
             let kubectl = self.time_kubectl(&set) + self.time_kubectl(&rollout);
-            let pair = Timings { honey, kubectl };
+            let pair = Timings { honey, peer: kubectl };
             eprintln!("redeploy {number}: {pair:?}");
             if number > 0 {
                 counted.push(pair);
@@ -253,8 +291,8 @@ impl Bench<'_> {
 
 fn medians(pairs: &[Timings]) -> Value {
     let honey = median(pairs.iter().map(|pair| pair.honey).collect());
-    let kubectl = median(pairs.iter().map(|pair| pair.kubectl).collect());
-    json!({ "honey": honey, "kubectl": kubectl })
+    let peer = median(pairs.iter().map(|pair| pair.peer).collect());
+    json!({ "honey": honey, "peer": peer })
 }
 
 fn median(mut values: Vec<f64>) -> f64 {

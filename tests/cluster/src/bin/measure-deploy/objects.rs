@@ -151,6 +151,18 @@ pub(crate) fn write(operator: &Operator, size: usize) {
     }
 }
 
+/// Writes a chart of `size` objects. Its value `level` changes every `ConfigMap` and Deployment.
+pub(crate) fn write_chart(operator: &Operator, size: usize) {
+    operator.write("project/chart/Chart.yaml", "apiVersion: v2\nname: bench\nversion: 1.0.0\n");
+    let text = manifests(size)
+        .join("---\n")
+        .replace("app-", "chart-")
+        .replace("namespace: bench", "namespace: '{{ .Release.Namespace }}'")
+        .replace("LEVEL: info", "LEVEL: '{{ .Values.level }}'")
+        .replace("answer:1", "answer:{{ .Values.level }}");
+    operator.write("project/chart/templates/all.yaml", &text);
+}
+
 /// Returns the manifests that [`write()`] writes, in file order and without the namespace.
 pub(crate) fn manifests(size: usize) -> Vec<String> {
     (0..KINDS.len()).flat_map(|kind_index| manifests_for_kind(kind_index, size)).collect()

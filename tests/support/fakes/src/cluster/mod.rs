@@ -137,7 +137,8 @@ impl Clusters for FakeClusters {
     }
 }
 
-/// One fake cluster: honey's port, plus methods that simulate other clients and faults. Cheap to clone.
+/// An in-memory Kubernetes cluster that implements the `Cluster` trait. Tests use its other methods to edit objects and
+/// inject faults. Clones share the cluster.
 #[derive(Clone)]
 pub struct FakeCluster {
     port: String,

@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use serde_json::{Value, json};
 
-use super::{is_deleting, is_pod_ready, name, owner, set_condition, uid};
+use super::{generated_secrets, is_deleting, is_pod_ready, name, owner, set_condition, uid};
 use crate::kube::{
     containers::Runtime,
     faults::{ContainerFault, JobFault},
@@ -177,8 +177,9 @@ fn bind_volumes(state: &mut State, key: &Key, pod: &Value) {
     }
 }
 
-/// Returns the waiting reason and message if a pod references a missing Secret, `ConfigMap` or key.
-fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, String)> {
+/// Returns the waiting reason and message if a pod references a missing Secret, `ConfigMap` or key. Ignores the
+/// resource type `exempt`.
+fn missing_reference(state: &State, key: &Key, pod: &Value, exempt: &str) -> Option<(String, String)> {
     let data = |plural: &str, name: &str| {
         state.get("", plural, &key.namespace, name).map(|object| object["data"].clone())
     };
@@ -188,6 +189,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
                 [("secretRef", "secrets", "secret"), ("configMapRef", "configmaps", "configmap")]
             {
                 if let Some(referenced) = source[field]["name"].as_str()
+                    && plural != exempt
                     && data(plural, referenced).is_none()
                     && source[field]["optional"] != true
                 {
@@ -204,7 +206,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
             {
                 let reference = &variable["valueFrom"][field];
                 let Some(referenced) = reference["name"].as_str() else { continue };
-                if reference["optional"] == true {
+                if reference["optional"] == true || plural == exempt {
                     continue;
                 }
                 let entry = reference["key"].as_str().unwrap_or_default();
@@ -232,6 +234,7 @@ fn missing_reference(state: &State, key: &Key, pod: &Value) -> Option<(String, S
             [("secret", "secrets", "secretName", "secret"), ("configMap", "configmaps", "name", "configmap")]
         {
             if let Some(referenced) = volume[field][named].as_str()
+                && plural != exempt
                 && data(plural, referenced).is_none()
                 && volume[field]["optional"] != true
             {
@@ -324,7 +327,9 @@ fn image_of(pod: &Value) -> String {
 }
 
 fn job_name(pod: &Value) -> Option<&str> {
-    pod["metadata"]["labels"]["batch.kubernetes.io/job-name"].as_str()
+    // A pod that is a Helm hook runs to completion like that of a Job.
+    let is_hook = owner(pod).is_none() && pod["metadata"]["annotations"]["helm.sh/hook"].is_string();
+    pod["metadata"]["labels"]["batch.kubernetes.io/job-name"].as_str().or(is_hook.then(|| name(pod)))
 }
 
 fn container_statuses(pod: &Value, container_state: &Value, ready: bool, restarts: u32) -> Value {
@@ -373,7 +378,9 @@ fn start(state: &mut State, key: &Key, pod: &Value, pod_uid: &str, now: f64) -> 
         );
         return true;
     }
-    if let Some((reason, detail)) = missing_reference(state, key, pod) {
+    generated_secrets::note_permissions(state, &key.namespace, pod);
+    let exempt = if generated_secrets::may_exist(state, &key.namespace) { "secrets" } else { "" };
+    if let Some((reason, detail)) = missing_reference(state, key, pod, exempt) {
         let event = if reason == "ContainerCreating" { "FailedMount" } else { "Failed" };
         state.record_event(pod, "Warning", event, &detail);
         let message = if reason == "ContainerCreating" { "" } else { detail.as_str() };
@@ -397,6 +404,9 @@ fn start(state: &mut State, key: &Key, pod: &Value, pod_uid: &str, now: f64) -> 
         if let Some(runtime) = state.pods.get_mut(pod_uid) {
             runtime.run = Some(index);
         }
+    }
+    if let Some((_, missing)) = missing_reference(state, key, pod, "") {
+        generated_secrets::report(state, pod, &missing);
     }
     let restarts = state.pods.get(pod_uid).map_or(0, |runtime| runtime.restarts);
     let number = state.random(2).bytes().fold(0_u32, |sum, byte| sum + u32::from(byte)) % 250;

@@ -3,6 +3,7 @@
 mod deployment;
 mod disks;
 mod garbage;
+mod generated_secrets;
 mod job;
 mod kubelet;
 mod misc;

@@ -182,6 +182,7 @@ async fn check_existence(
     kinds: &[&str],
 ) -> Presence {
     let (addresses, names): (Vec<&Address>, Vec<ObjectName>) = records_in_scope(state, instance)
+        .filter(|(_, record)| !honey_model::helm::is_transient(&record.attributes))
         .filter_map(|(address, record)| Some((address, object_of(record)?)))
         .filter(|(_, name)| kinds.contains(&name.kind.as_str()))
         .unzip();

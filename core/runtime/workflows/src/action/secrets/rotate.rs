@@ -90,7 +90,8 @@ pub async fn plan(
     let state = store.state().await?;
     let choice = resolve_values(env, &state, &objects, name.clone(), generated, prompt).await?;
     let names = objects.iter().map(ToString::to_string);
-    let options = PlanOptions { only: Some(Selection::new(names)), ..PlanOptions::default() };
+    let options =
+        PlanOptions { only: Some(Selection::new(names)), without_upgrades: true, ..PlanOptions::default() };
     if !choice.in_progress {
         let before = make(&with_secret(session, name, &choice.old), instance, &options).await?;
         ensure_no_other_changes(&before.plan, name)?;

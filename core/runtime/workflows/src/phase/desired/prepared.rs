@@ -1,11 +1,11 @@
 //! Lookups made before the stack is rendered.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError},
 };
 
-use honey_model::Diagnostic;
+use honey_model::{Diagnostic, helm::Release};
 use honey_ports::capability::EdgeRanges;
 use honey_stack::RenderOutput;
 use serde_json::Value;
@@ -20,13 +20,15 @@ pub struct Prepared {
     pub(crate) images: ImageSelection,
     /// Render cache shared by the passes that determine what a partial plan needs.
     pub(crate) render_cache: Option<RenderCache>,
+    /// The revisions to plan the Helm releases at. If empty, they are the deployed ones.
+    pub(crate) releases: Vec<Release>,
 }
 
 impl Prepared {
     /// Resolves only `images`, and uses placeholders that differ by `variant` for all other lookups.
     pub(crate) fn with_placeholders(images: BTreeSet<String>, variant: u8) -> Self {
         let edge = EdgeRanges { ipv4: vec![format!("192.0.2.{variant}/32")], ipv6: Vec::new() };
-        Self { edge: Some(edge), images: ImageSelection::Only { images, variant }, render_cache: None }
+        Self { edge: Some(edge), images: ImageSelection::Only { images, variant }, ..Self::default() }
     }
 
     /// Shares a render cache with other passes. The sources must not change between them.
@@ -34,38 +36,35 @@ impl Prepared {
         Self { render_cache: Some(render_cache.clone()), ..self }
     }
 
-    /// Returns the previous pass's output if its parameters were the same, and otherwise calls `render`. Manifests take
-    /// no parameters, and charts none that honey looks up.
+    /// Returns the previous pass's output if its `inputs` were the same, and otherwise calls `render`.
     ///
     /// # Errors
     /// Those of `render`.
     pub(crate) fn render_cached(
         &self,
-        parameters: &Parameters,
+        inputs: &Value,
         render: impl FnOnce() -> Result<Vec<RenderOutput>, Vec<Diagnostic>>,
     ) -> Result<Vec<RenderOutput>, Vec<Diagnostic>> {
         let Some(render_cache) = &self.render_cache else { return render() };
         let mut last = render_cache.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, output)) = last.as_ref().filter(|(given, _)| given == parameters) {
+        if let Some((_, output)) = last.as_ref().filter(|(given, _)| given == inputs) {
             return Ok(output.clone());
         }
         let output = render()?;
-        *last = Some((parameters.clone(), output.clone()));
+        *last = Some((inputs.clone(), output.clone()));
         Ok(output)
     }
 }
 
-/// The parameters of a stack's main source, the only input that differs between passes.
-type Parameters = BTreeMap<String, Value>;
-type Pass = (Parameters, Vec<RenderOutput>);
+type Pass = (Value, Vec<RenderOutput>);
 
-/// The most recent render output and its parameters.
+/// The most recent render output and its inputs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RenderCache(Arc<Mutex<Option<Pass>>>);
 
 #[cfg(test)]
 mod tests {
-    use std::{cell::Cell, collections::BTreeMap};
+    use std::cell::Cell;
 
     use serde_json::json;
 
@@ -79,7 +78,7 @@ mod tests {
                 count.set(count.get() + 1);
                 Ok(Vec::new())
             };
-            prepared.render_cached(&BTreeMap::from([("image".to_owned(), json!(image))]), render).unwrap();
+            prepared.render_cached(&json!(image), render).unwrap();
             count.get()
         };
         let render_cache = RenderCache::default();

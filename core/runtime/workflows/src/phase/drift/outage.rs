@@ -16,8 +16,8 @@ use crate::{Env, phase::failover::fenced_instance::is_fenced};
 /// How long the API server may take to show that only ssh is blocked.
 const API_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Rewrites the help of unreachable hosts if too few servers are reachable for quorum and the API is down as well. Queries
-/// the API only in that case.
+/// Gives everything that is unreachable one cause and one next step, if too few servers are reachable for quorum and the
+/// API is down as well. Queries the API only in that case.
 pub(crate) async fn advise(env: &Env, instance: &str, observed: &mut Observed, state: &State) {
     let servers =
         state.resources.iter().filter(|(address, one)| address.scope() == instance && one.kind == SERVER);
@@ -39,13 +39,20 @@ pub(crate) async fn advise(env: &Env, instance: &str, observed: &mut Observed, s
         return;
     }
     let standby = standby(&env.config, state, instance);
-    for (address, observation) in &mut observed.resources {
-        if let Observation::Failed(fault) = observation
-            && address.scope() == instance
-            && is_down(fault)
-        {
-            fault.help = help(fault, address, standby);
-        }
+    let mut down: Vec<_> = (observed.resources.iter_mut())
+        .filter_map(|(address, observation)| match observation {
+            Observation::Failed(fault) if address.scope() == instance && is_down(fault) => {
+                Some((address, fault))
+            }
+            _ => None,
+        })
+        .collect();
+    // The planner reports equal faults once. That of a machine that is off says the most.
+    down.sort_by_key(|(address, fault)| (fault.code != codes::MACHINE_OFF, !hosts.contains(address)));
+    let Some(((address, cause), others)) = down.split_first_mut() else { return };
+    cause.help = help(cause, address, standby);
+    for (_, fault) in others {
+        (**fault).clone_from(cause);
     }
 }
 

@@ -27,6 +27,7 @@ const fn kind(name: &'static str, basis: FactSource) -> CheckKind {
 }
 
 pub(crate) const NO_UNFINISHED_RUN: CheckKind = kind("no other run is unfinished", FactSource::State);
+pub(crate) const VOLUMES: CheckKind = kind("no data is left behind", FactSource::State);
 
 pub(crate) const SOURCE_API: CheckKind = kind("source answers", FactSource::Source);
 pub(crate) const SINGLETONS_KNOWN: CheckKind = kind("source's singletons are known", FactSource::Source);

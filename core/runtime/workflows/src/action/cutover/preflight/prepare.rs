@@ -191,7 +191,7 @@ async fn check_target(
         check_roles(session, state, &plan, &mut score).await;
         check_dns_records(env, state, &plan, &mut score).await
     };
-    let (needs, volumes) = (check_dependencies(env, &plan), volumes::warning(env, state, &plan));
+    let (needs, volumes) = (check_dependencies(env, &plan), Box::pin(volumes::find(env, state, &plan)));
     let (dns, TargetHealth { checks, warnings }, needs, volumes) = futures::join!(query, fit, needs, volumes);
     for (check, found) in checks.into_iter().chain([(DEPENDENCIES, needs)]) {
         score.add_outcome(check, found, plan.source);
@@ -199,7 +199,7 @@ async fn check_target(
     let CutoverPlan { from, to, .. } = &plan;
     score.warnings.extend(moves_only_dns(&env.config, state).then(|| no_stack_warning(from, to)));
     score.warnings.extend(not_started_warning(state, from, to));
-    score.warnings.extend(volumes);
+    volumes.record(&mut score, from);
     score.warnings.extend(warnings);
     if env.config.dns.is_none() {
         score.warnings.push(no_dns_warning(from, &addresses(state, to, "ipv4")));

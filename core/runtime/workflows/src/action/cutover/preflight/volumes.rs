@@ -1,65 +1,125 @@
-//! Warns about data in the source's volumes, which does not move. The state shows which stack objects have volumes;
-//! others, such as those that a database operator creates, are found only in the cluster.
+//! Stops a move that would leave data behind: volumes do not move with production. The state shows which stack objects
+//! have volumes; others, such as those that a database operator creates, are found only in a cluster.
+
+use std::collections::BTreeSet;
 
 use honey_desired::kubeconfig_address;
 use honey_model::{Diagnostic, State, codes, kubernetes::DEFAULT_NAMESPACE, text::sanitise};
 use serde_json::Value;
 
+use super::{check_kind::VOLUMES, scorecard::Scorecard};
 use crate::{
     Env,
     action::cutover::{CutoverPlan, Source},
     objects::recorded,
+    stack,
 };
 
 const CLAIM: &str = "PersistentVolumeClaim";
 
-/// Returns a warning if the source has volumes. Uses only the state if the source is unreachable.
-pub(super) async fn warning(env: &Env, state: &State, plan: &CutoverPlan) -> Option<Diagnostic> {
-    let from = &plan.from;
-    let listed = async {
-        let context = env.read_context(&kubeconfig_address(from));
-        env.cluster(from).await?.list(&context, "v1", CLAIM, None, "").await
+/// A claim, or the object that creates claims.
+#[derive(PartialEq)]
+struct Owner {
+    namespace: String,
+    /// `Kind/name`
+    title: String,
+}
+
+/// The volumes that a move leaves behind.
+#[derive(Default)]
+pub(super) struct Volumes {
+    /// Those that are declared disposable or do not belong to the stack.
+    may_stay: Vec<String>,
+    blocking: Vec<String>,
+}
+
+/// Finds the source's volumes. If the source cannot list them, the target shows which ones the stack's operators create.
+pub(super) async fn find(env: &Env, state: &State, plan: &CutoverPlan) -> Volumes {
+    let list = async |instance: &str| {
+        let context = env.read_context(&kubeconfig_address(instance));
+        env.cluster(instance).await?.list(&context, "v1", CLAIM, None, "").await
     };
-    let claims = match plan.source {
+    let of_source = if plan.source == Source::Answers { list(&plan.from).await.ok() } else { None };
+    let claims = match of_source {
+        Some(claims) => claims,
         // Reachability is a separate check.
-        Source::Answers => listed.await.unwrap_or_default(),
-        Source::Silent => Vec::new(),
+        None => list(&plan.to).await.unwrap_or_default(),
     };
-    let owners = volume_owners(recorded(state, from), &claims);
+    let (owners, mut volumes) = (volume_owners(recorded(state, &plan.from), &claims), Volumes::default());
     if owners.is_empty() {
-        return None;
+        return volumes;
     }
-    let text = format!("data in volumes stays on `{from}`: {}", sanitise(&owners.join(", "), 300));
-    let help = "keep data that must move in a database or bucket that both instances can reach, or copy it beforehand";
-    Some(Diagnostic::warning(codes::VOLUMES_NOT_MOVED, text).with_help(help).at("stack"))
+    let mut disposable = stack::disposable_volumes(env).await;
+    disposable.extend(env.config.stack.iter().flat_map(|stack| stack.disposable_volumes.clone()));
+    let is_acknowledged = codes::VOLUMES_NOT_MOVED.is_acknowledged_in(&env.config.diagnostics.acknowledge);
+    let of_stack: BTreeSet<&str> =
+        recorded(state, &plan.from).filter_map(|object| object["metadata"]["namespace"].as_str()).collect();
+    for Owner { namespace, title } in &owners {
+        let qualified = format!("{namespace}/{title}");
+        // A name without a namespace must not also cover a volume that is added to another one.
+        let is_unique = owners.iter().filter(|other| other.title == *title).count() == 1;
+        let name = if is_unique { title } else { &qualified };
+        let is_disposable = is_acknowledged || disposable.contains(name) || disposable.contains(&qualified);
+        match is_disposable || !of_stack.contains(namespace.as_str()) {
+            true => volumes.may_stay.push(sanitise(name, 400)),
+            false => volumes.blocking.push(sanitise(name, 400)),
+        }
+    }
+    volumes
+}
+
+impl Volumes {
+    /// Adds a failed check for the volumes that must not stay on `from`, and a warning for the others.
+    pub(super) fn record(self, score: &mut Scorecard, from: &str) {
+        let Self { may_stay, blocking } = self;
+        if !blocking.is_empty() {
+            let text = format!(
+                "the data of {} would stay on `{from}`; move it to a database or bucket that both instances use, or, \
+                 if it may be lost or you copy it yourself, add {blocking:?} to `disposable-volumes` in [stack]",
+                blocking.join(", ")
+            );
+            score.add(VOLUMES, Err(text));
+        }
+        if !may_stay.is_empty() {
+            let text = format!("data in volumes stays on `{from}`: {}", may_stay.join(", "));
+            let help = "keep data that must move in a database or bucket that both instances can reach, or copy it beforehand";
+            score
+                .warnings
+                .push(Diagnostic::warning(codes::VOLUMES_NOT_MOVED, text).with_help(help).at("stack"));
+        }
+    }
 }
 
 /// Lists, without duplicates, the stack objects that have volumes and the owners of any other `claims`.
-fn volume_owners<'a>(recorded: impl Iterator<Item = &'a Value>, claims: &[Value]) -> Vec<String> {
+fn volume_owners<'a>(recorded: impl Iterator<Item = &'a Value>, claims: &[Value]) -> Vec<Owner> {
     let recorded: Vec<&Value> =
         recorded.filter(|object| object["kind"] == CLAIM || templates(object).next().is_some()).collect();
-    let mut names: Vec<String> =
-        recorded.iter().map(|object| title(&object["kind"], &object["metadata"]["name"])).collect();
+    let owner = |object: &Value, title| Owner { namespace: namespace(object).to_owned(), title };
+    let mut owners: Vec<Owner> = recorded
+        .iter()
+        .map(|object| owner(object, title(&object["kind"], &object["metadata"]["name"])))
+        .collect();
     for claim in claims.iter().filter(|claim| !recorded.iter().any(|object| has_claim(object, claim))) {
-        let owner = claim["metadata"]["ownerReferences"].as_array().and_then(|owners| owners.first());
-        let name = match owner {
+        let found = match claim["metadata"]["ownerReferences"].get(0) {
             // An ephemeral volume is deleted with its pod.
-            Some(owner) if owner["kind"] == "Pod" => continue,
-            Some(owner) => title(&owner["kind"], &owner["name"]),
-            None => title(&CLAIM.into(), &claim["metadata"]["name"]),
+            Some(parent) if parent["kind"] == "Pod" => continue,
+            Some(parent) => owner(claim, title(&parent["kind"], &parent["name"])),
+            None => owner(claim, title(&CLAIM.into(), &claim["metadata"]["name"])),
         };
-        if !names.contains(&name) {
-            names.push(name);
+        if !owners.contains(&found) {
+            owners.push(found);
         }
     }
-    names
+    owners
+}
+
+fn namespace(object: &Value) -> &str {
+    object["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE)
 }
 
 /// Returns whether `claim` is the stack's `object` itself, or was created for a pod of that `StatefulSet`.
 fn has_claim(object: &Value, claim: &Value) -> bool {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let namespace =
-        |object: &Value| object["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE).to_owned();
     let (own, name) = (text(&object["metadata"]["name"]), text(&claim["metadata"]["name"]));
     let is_from_template = |template: &Value| {
         let number = name.strip_prefix(&format!("{}-{own}-", text(&template["metadata"]["name"])));
@@ -81,7 +141,9 @@ fn title(kind: &Value, name: &Value) -> String {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::volume_owners;
+    fn volume_owners<'a>(recorded: impl Iterator<Item = &'a Value>, claims: &[Value]) -> Vec<String> {
+        super::volume_owners(recorded, claims).into_iter().map(|owner| owner.title).collect()
+    }
 
     fn object(kind: &str, name: &str) -> Value {
         json!({ "kind": kind, "metadata": { "name": name, "namespace": "shop" }, "spec": {} })

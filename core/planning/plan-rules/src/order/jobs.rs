@@ -1,38 +1,69 @@
-//! Orders Jobs relative to the workloads that they connect to. Pure.
+//! Orders the Jobs that are declared to precede the workloads: migrations, singleton Jobs, Jobs with
+//! `honey.dev/phase: jobs`, and pre-hooks. Nothing is inferred for a stack without them.
 //!
-//! By kind, Jobs precede Deployments, as migrations must; a database that is a Deployment would then never be up in
-//! time. The kind does not distinguish a database from the application, so the Job's configured hosts decide. If they
-//! are inconclusive, the plan warns.
+//! Such a Job cannot precede its own database. `StatefulSet`s with volumes and the workloads at the Job's configured hosts
+//! therefore come first. If that is inconclusive, the plan warns.
 
 use std::{collections::BTreeSet, ptr};
 
 use honey_config::schema::Stack;
 use honey_desired::pod_of;
-use honey_k8s_objects::{active_only, annotations::is_hook, images::image_fields, service::workloads};
-use honey_model::{Diagnostic, codes, revision::is_job, text::sanitise};
-use honey_stack::{JOBS, PHASE, RenderedObject, STORAGE};
+use honey_k8s_objects::{active_only, annotations::has_phase, images::image_fields, service::workloads};
+use honey_model::{
+    Diagnostic, codes,
+    helm::{is_hook, is_pre_hook},
+    revision::is_job,
+    text::sanitise,
+    value::items,
+};
+use honey_stack::{JOBS, PHASE, RenderedObject, STORAGE, WORKLOADS};
 use serde_json::Value;
 
 use super::hosts::ConfigData;
 
-/// Moves the Deployments that Jobs connect to ahead of those Jobs. Returns a warning for each Job whose position cannot
-/// be inferred.
-pub(super) fn arrange(objects: &mut [RenderedObject], phases: &[String], stack: &Stack) -> Vec<Diagnostic> {
+/// Moves those Jobs ahead of the workloads, and their databases ahead of them. Returns a warning for each Job whose
+/// position is uncertain. Only phases with `prefix` are affected.
+pub(super) fn arrange(
+    objects: &mut [RenderedObject],
+    phases: &[String],
+    prefix: &str,
+    stack: &Stack,
+) -> Vec<Diagnostic> {
+    for entry in objects.iter_mut().filter(|entry| is_unordered(entry, prefix)) {
+        if is_job(&entry.object) && active_only::belongs_to_active(&entry.object) {
+            entry.phase = format!("{prefix}{JOBS}");
+        }
+    }
     let (first, warnings) = {
         let objects: &[RenderedObject] = objects;
         let all: Vec<&Value> = objects.iter().map(|entry| &entry.object).collect();
-        let view = StackView { objects, settings: ConfigData::collect(stack, &all), all, phases };
+        let view = StackView { objects, settings: ConfigData::collect(stack, &all), all, prefix };
         let jobs = view.jobs();
-        let first = view.prerequisites(&jobs);
+        let mut first = view.prerequisites(&jobs);
+        first.extend(view.sets_with_volumes().filter(|_| !jobs.is_empty()));
+        first.extend(view.prerequisites_of_hooks());
         let warnings: Vec<Diagnostic> =
             jobs.iter().filter_map(|job| view.ambiguity_warning(*job, &jobs, &first)).collect();
         (first, warnings)
     };
     for at in first {
-        STORAGE.clone_into(&mut objects[at].phase);
+        objects[at].phase = format!("{prefix}{STORAGE}");
     }
     objects.sort_by_key(|entry| phases.iter().position(|phase| *phase == entry.phase));
     warnings
+}
+
+/// Returns whether an object is among the workloads only because of its kind.
+fn is_unordered(entry: &RenderedObject, prefix: &str) -> bool {
+    entry.phase.strip_prefix(prefix) == Some(WORKLOADS)
+        && !has_phase(&entry.object)
+        && !is_hook(&entry.object)
+}
+
+fn has_claim(workload: &Value) -> bool {
+    let mut volumes = pod_of(workload).into_iter().flat_map(|pod| items(&pod["volumes"]));
+    items(&workload["spec"]["volumeClaimTemplates"]).next().is_some()
+        || volumes.any(|volume| !volume["persistentVolumeClaim"].is_null())
 }
 
 /// A stack ordered by kind. Objects are identified by index.
@@ -40,23 +71,37 @@ struct StackView<'a> {
     objects: &'a [RenderedObject],
     all: Vec<&'a Value>,
     settings: ConfigData,
-    phases: &'a [String],
+    prefix: &'a str,
 }
 
 impl StackView<'_> {
     fn jobs(&self) -> Vec<usize> {
-        let is_ordered_job = |at: &usize| self.objects[*at].phase == JOBS && is_job(self.all[*at]);
+        let is_ordered_job = |at: &usize| {
+            self.objects[*at].phase.strip_prefix(self.prefix) == Some(JOBS) && is_job(self.all[*at])
+        };
         (0..self.all.len()).filter(is_ordered_job).collect()
     }
 
-    fn has_explicit_phase(&self, at: usize) -> bool {
-        !self.all[at]["metadata"]["annotations"][PHASE].is_null()
+    fn is_late(&self, at: usize) -> bool {
+        is_unordered(&self.objects[at], self.prefix)
     }
 
-    /// Returns whether the object comes after the Jobs only because of its kind.
-    fn is_late(&self, at: usize) -> bool {
-        let place = |phase: &str| self.phases.iter().position(|known| known == phase);
-        place(&self.objects[at].phase) > place(JOBS) && !self.has_explicit_phase(at)
+    fn sets_with_volumes(&self) -> impl Iterator<Item = usize> {
+        (0..self.all.len()).filter(|at| {
+            self.is_late(*at) && self.all[*at]["kind"] == "StatefulSet" && has_claim(self.all[*at])
+        })
+    }
+
+    /// Returns the databases that pre-hooks may need in other sources. As in Helm, a hook precedes its own source.
+    fn prerequisites_of_hooks(&self) -> Vec<usize> {
+        let hooks = (0..self.all.len()).filter(|at| is_job(self.all[*at]) && is_pre_hook(self.all[*at]));
+        let needed_by = |hook: usize| {
+            let source = &self.objects[hook].component;
+            let is_application = source.is_none() || active_only::is_marked(self.all[hook]);
+            let sets = self.sets_with_volumes().filter(move |_| is_application);
+            sets.chain(self.prerequisites(&[hook])).filter(move |at| self.objects[*at].component != *source)
+        };
+        hooks.flat_map(needed_by).collect()
     }
 
     /// Resolves `host` to a Service, as seen from the object at `client`.
@@ -102,6 +147,7 @@ impl StackView<'_> {
                 let shares_dependency =
                     needs.iter().any(|other| direct.contains(other) && !self.backends(*other).contains(&at));
                 let is_application = shares_dependency || jobs.iter().any(|job| self.shares_image(*job, at));
+                let is_application = is_application && self.all[at]["kind"] != "StatefulSet";
                 if self.is_late(at) && !is_application && first.insert(at) {
                     open.extend(needs);
                 }
@@ -111,7 +157,7 @@ impl StackView<'_> {
     }
 
     fn ambiguity_warning(&self, job: usize, jobs: &[usize], first: &BTreeSet<usize>) -> Option<Diagnostic> {
-        if self.has_explicit_phase(job) || is_hook(self.all[job]) {
+        if has_phase(self.all[job]) {
             return None;
         }
         let is_migration = active_only::is_marked(self.all[job]);
@@ -124,22 +170,16 @@ impl StackView<'_> {
         };
         if hosts.services.iter().all(|host| !later(host).is_empty()) {
             // A Job without known hosts may get its database address from a Secret that honey cannot read.
-            let has_claim = |at: &usize| {
-                let volumes = pod_of(self.all[*at]).and_then(|pod| pod["volumes"].as_array());
-                let is_claim = |volume: &Value| !volume["persistentVolumeClaim"].is_null();
-                volumes.is_some_and(|all| all.iter().any(is_claim))
-            };
             let named = hosts.services.iter().chain(&hosts.web).flat_map(later).next();
-            let hidden = || (0..self.all.len()).filter(comes_later).find(has_claim);
+            let hidden = || (0..self.all.len()).filter(comes_later).find(|at| has_claim(self.all[*at]));
             if let Some(other) = named.or_else(|| hidden().filter(|_| is_migration)) {
                 return Some(self.dependency_warning(job, other));
             }
         }
         let named = self.services(job);
         let is_twin = |at: &usize| {
-            self.objects[*at].phase == STORAGE
+            first.contains(at)
                 && self.all[*at]["kind"] == "StatefulSet"
-                && !self.has_explicit_phase(*at)
                 && self.shares_image(job, *at)
                 && !named.iter().any(|service| self.backends(*service).contains(at))
         };
@@ -204,8 +244,6 @@ mod tests {
         let entry = |object: Value| {
             let by_kind = match object["kind"].as_str().unwrap() {
                 "Service" => "config",
-                "StatefulSet" => STORAGE,
-                "Job" => JOBS,
                 _ => "workloads",
             };
             RenderedObject { phase: by_kind.to_owned(), ..RenderedObject::new("a.yaml", object) }
@@ -213,7 +251,7 @@ mod tests {
         let mut objects: Vec<RenderedObject> = objects.into_iter().map(entry).collect();
         objects.sort_by_key(|entry| phases.iter().position(|phase| *phase == entry.phase));
         let stack = serde_json::from_value(json!({ "source": "k8s", "namespace": "shop" })).unwrap();
-        let warnings = arrange(&mut objects, &phases, &stack);
+        let warnings = arrange(&mut objects, &phases, "", &stack);
         let workloads = objects.iter().filter(|entry| entry.object["kind"] != "Service");
         let names = workloads.map(|entry| entry.identity().3.to_owned()).collect();
         let warnings =
@@ -247,11 +285,22 @@ mod tests {
 
         let migrate = || object("Job", "migrate", "shop:1", "");
         let mut set = object("StatefulSet", "shop", "shop:1", "");
+        set["spec"]["volumeClaimTemplates"] = json!([{}]);
         let (names, warnings) = arranged([service("shop"), migrate(), set.clone()]);
         assert_eq!(names, ["shop", "migrate"], "it may be a database");
         assert!(warnings.len() == 1 && warnings[0].contains("`honey.dev/phase: workloads`"), "{warnings:?}");
         set["metadata"]["annotations"][PHASE] = json!(STORAGE);
         assert_eq!(arranged([service("shop"), migrate(), set]).1, [""; 0], "the phase is explicit");
+    }
+
+    #[test]
+    fn nothing_is_reordered_without_a_declared_job() {
+        let mut job = object("Job", "report", "report:1", "postgres://u@db/shop");
+        job["metadata"]["annotations"] = json!({});
+        let mut set = object("StatefulSet", "db", "postgres:17", "");
+        set["spec"]["volumeClaimTemplates"] = json!([{}]);
+        let (names, _) = arranged([service("db"), object("Deployment", "web", "web:1", ""), job, set]);
+        assert_eq!(names, ["web", "report", "db"]);
     }
 
     #[test]

@@ -9,10 +9,11 @@ use honey_model::{
     kube_object,
     kubernetes::{group_of, is_built_in_group},
 };
-use honey_plan_rules::checks::missing_references::creators::may_create_named;
 use honey_stack::{JOBS, PHASE, RESOURCES, RenderedObject};
 
-/// Moves such workloads into the phase of the custom resources, after the operator. Jobs are not moved, because all
+use crate::checks::missing_references::creators::may_create_named;
+
+/// Moves such workloads into the phase of the custom resources, after the operator. Migrations are not moved, because all
 /// workloads wait for them.
 pub(super) fn arrange(objects: &mut [RenderedObject], phases: &[String], stack: &Stack) {
     let place = |phase: &str| phases.iter().position(|known| known == phase);
@@ -21,7 +22,7 @@ pub(super) fn arrange(objects: &mut [RenderedObject], phases: &[String], stack: 
         let is_early = |entry: &RenderedObject| {
             place(&entry.phase) > place(JOBS)
                 && place(&entry.phase) < place(RESOURCES)
-                && entry.gate
+                && (entry.gate || entry.object["kind"] == "Job")
                 && entry.object["metadata"]["annotations"][PHASE].is_null()
         };
         let waits = |entry: &RenderedObject| {

@@ -1,0 +1,3 @@
+colour: blue
+# The name of the hook that fails.
+fails: ""
