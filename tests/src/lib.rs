@@ -23,3 +23,15 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// A boxed error for test code.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+/// A `[backup]` table for the lab's project. The lab runs no containers, so nothing connects to its bucket.
+pub const BACKUP: &str = r#"
+[backup]
+url = "https://s3.example.com/backups"
+access-key = "backups"
+secret-key = "${secret:backup-password}"
+password = "${secret:backup-password}"
+
+[secrets.backup-password]
+command = ["echo", "canary-of-the-backups"]
+"#;

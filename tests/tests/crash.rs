@@ -23,6 +23,12 @@ async fn cutover_killed_at_any_write_is_resumed_or_aborted() {
     assert!(report.points > 4 * 12, "only {} kill points were tested", report.points);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn cutover_with_a_volume_killed_at_a_write_is_resumed_or_aborted() {
+    let report = assert_recovers(Scenario::Data, 7, 0).await;
+    assert!(report.points > 9, "only {} kill points were sampled", report.points);
+}
+
 /// The sample's offset comes from the PID, so each run tests different points.
 #[tokio::test(flavor = "multi_thread")]
 async fn apply_killed_at_a_write_resumes_to_the_same_objects() {

@@ -35,3 +35,4 @@ mod status;
 mod terminal;
 mod tls;
 mod vendors;
+mod volumes;

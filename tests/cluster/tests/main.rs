@@ -42,6 +42,8 @@ mod bad_days;
 #[cfg(feature = "drill")]
 mod bare_machines;
 #[cfg(feature = "drill")]
+mod data;
+#[cfg(feature = "drill")]
 mod flannel;
 #[cfg(feature = "drill")]
 mod foreign_stacks;

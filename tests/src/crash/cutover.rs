@@ -4,7 +4,7 @@
 use futures::future::try_join_all;
 
 use super::{
-    CrashOptions, Point, Recovery, Report, Verdict, WorkQueue,
+    CrashOptions, Point, Recovery, Report, Scenario, Verdict, WorkQueue,
     lab::{CrashLab, VictimExit},
     points,
 };
@@ -22,8 +22,11 @@ fn other_instance(instance: &str) -> &'static str {
 }
 
 impl Lane {
-    async fn new(options: &CrashOptions, seed: u64) -> Result<Self, Failure> {
+    async fn new(scenario: Scenario, options: &CrashOptions, seed: u64) -> Result<Self, Failure> {
         let lab = CrashLab::new(&options.victim, seed).await?;
+        if scenario == Scenario::Data {
+            lab.add_backups()?;
+        }
         lab.run_to_completion("apply", "hetzner").await?;
         lab.run_to_completion("apply", "ovh").await?;
         Ok(Self { lab, active: "hetzner", overlap_ms: 0 })
@@ -52,8 +55,13 @@ impl Lane {
     }
 }
 
-pub(super) async fn run(options: &CrashOptions, seed: u64, report: &mut Report) -> Result<(), Failure> {
-    let mut first = Lane::new(options, seed).await?;
+pub(super) async fn run(
+    scenario: Scenario,
+    options: &CrashOptions,
+    seed: u64,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    let mut first = Lane::new(scenario, options, seed).await?;
     let outcome = first.lab.run_to_completion("cutover", "ovh").await?;
     first.active = "ovh";
     let baseline = first.lab.check_invariants(&outcome, "ovh").await?;
@@ -69,7 +77,7 @@ pub(super) async fn run(options: &CrashOptions, seed: u64, report: &mut Report) 
         let (options, ledger, mut lane) = (options.clone(), ledger.clone(), lane.take());
         tokio::spawn(async move {
             while let Some(point) = ledger.next().await {
-                let passed = match ensure_lane(&mut lane, &options, seed).await {
+                let passed = match ensure_lane(&mut lane, scenario, &options, seed).await {
                     Ok(lane) => ledger.record(point, lane.test_point(point).await).await,
                     Err(failure) => ledger.record(point, Err(failure)).await,
                 };
@@ -87,11 +95,12 @@ pub(super) async fn run(options: &CrashOptions, seed: u64, report: &mut Report) 
 
 async fn ensure_lane<'a>(
     lane: &'a mut Option<Lane>,
+    scenario: Scenario,
     options: &CrashOptions,
     seed: u64,
 ) -> Result<&'a mut Lane, Failure> {
     if lane.is_none() {
-        *lane = Some(Lane::new(options, seed).await?);
+        *lane = Some(Lane::new(scenario, options, seed).await?);
     }
     lane.as_mut().ok_or_else(|| "the lane was not created".into())
 }

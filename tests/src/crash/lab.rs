@@ -59,6 +59,12 @@ impl CrashLab {
         Ok(Self { lab, directory, victim: victim.to_path_buf() })
     }
 
+    /// Configures backups, so that the volume of the lab's stack moves.
+    pub(super) fn add_backups(&self) -> Result<(), Failure> {
+        let path = self.directory.path().join("honey.toml");
+        Ok(std::fs::write(&path, std::fs::read_to_string(&path)? + crate::BACKUP)?)
+    }
+
     pub(super) async fn victim(
         &self,
         action: &str,

@@ -22,6 +22,8 @@ pub enum Scenario {
     Standby,
     /// A cutover.
     Cutover,
+    /// A cutover that copies a volume.
+    Data,
 }
 
 impl Scenario {
@@ -30,6 +32,7 @@ impl Scenario {
             Self::Build => "build",
             Self::Standby => "standby",
             Self::Cutover => "cutover",
+            Self::Data => "data",
         }
     }
 }
@@ -127,7 +130,7 @@ pub async fn run(scenario: Scenario, options: &CrashOptions) -> Result<Report, F
     for seed in 1..=options.seeds.max(1) {
         match scenario {
             Scenario::Build | Scenario::Standby => build::run(scenario, options, seed, &mut report).await?,
-            Scenario::Cutover => cutover::run(options, seed, &mut report).await?,
+            Scenario::Cutover | Scenario::Data => cutover::run(scenario, options, seed, &mut report).await?,
         }
     }
     Ok(report)

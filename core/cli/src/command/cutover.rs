@@ -7,13 +7,14 @@ use honey_model::{Diagnostic, FaultClass, codes};
 use honey_ui::view::{
     apply::ProgressMode,
     checks::render_compact,
-    cutover::{Cutover, DnsRecordChange, StepState, StepView},
+    cutover::{Cutover, DnsRecordChange, MovedVolume, StepState, StepView},
     run_result::RunResult,
 };
 use honey_workflows::action::{
     cutover::{
         AbortPlan, CutoverOutcome, CutoverPlan, HandoffStep, OutOfSync, SavedCutover, Scorecard, Source,
-        abort_as_planned, plan_abort, preflight, preflight_saved, resume, run as execute,
+        abort_as_planned, estimate_pause, plan_abort, preflight, preflight_saved, preview_volumes, resume,
+        run as execute,
     },
     health::{ChangeKind, wait_until_healthy},
     watch::{WatchOutcome, after_cutover},
@@ -29,7 +30,7 @@ use crate::{
 /// Move live traffic and the singletons to another instance.
 ///
 /// Checks the target, stops the singletons (workloads that may run only once) on the source and waits until they have
-/// exited, switches the DNS records in one transaction, verifies them, and starts the singletons on the target. The two
+/// exited, copies the volumes under `[backup]`, switches the DNS records in one transaction, verifies them, and starts the singletons on the target. The two
 /// clusters never run a singleton at the same time. A failure before the target becomes active rolls back to the source.
 /// Any operator with access to the state can resume or abort an interrupted cutover, even after the target became active.
 ///
@@ -160,6 +161,15 @@ pub(super) async fn confirm_and_execute(
         return Err(Failure::Diagnostics(Exit::Failed, preflight_errors(score)));
     }
     let mut view = planned_view(plan);
+    let volumes = Box::pin(preview_volumes(&wired.session, plan)).await?;
+    wired.view.clear();
+    let loses_writes =
+        plan.source == Source::Silent || wired.session.fencing.confirmed_off().contains(&plan.from);
+    view.expected_pause_seconds = estimate_pause(&volumes).filter(|_| !loses_writes);
+    for (volume, newest) in volumes {
+        let backup = newest.map(super::backup::view::snapshot);
+        view.volumes.push(MovedVolume { volume: volume.to_string(), backup, loses_writes });
+    }
     view.diagnostics = context.output.unacknowledged(&score.warnings);
     context.output.warnings(&score.warnings, &Context::source_reader());
     if plan_only {

@@ -14,10 +14,10 @@ use crate::{
 /// Move production away from an unreachable active instance.
 ///
 /// First powers off the instance's machines through the vendor and checks twice that they are off, so that
-/// nothing keeps running there. Then moves the DNS records and starts the singletons on the target. A target
-/// that is older than the configuration is accepted with a warning.
+/// nothing keeps running there. Then restores the newest backups of the volumes, moves the DNS records and
+/// starts the singletons on the target. A target that is older than the configuration is accepted with a warning.
 ///
-/// If the active instance is reachable, use `honey cutover`, which has no downtime.
+/// If the active instance is reachable, use `honey cutover`, which loses no data.
 #[derive(Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {

@@ -3,6 +3,7 @@
 pub(crate) mod adopt;
 pub(crate) mod apply;
 pub(crate) mod auth;
+pub(crate) mod backup;
 pub(crate) mod build;
 pub(crate) mod completions;
 pub(crate) mod cost;
@@ -103,6 +104,7 @@ commands! {
     Kubeconfig(kubeconfig),
     Stack(stack),
     Node(node),
+    Backup(backup),
     Etcd(etcd),
     State(state),
     Lock(lock),

@@ -7,6 +7,7 @@ use honey_model::Requirements;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+mod backup;
 mod cutover;
 mod notify;
 mod stack;
@@ -14,6 +15,7 @@ mod state;
 mod tls;
 mod verify;
 
+pub use backup::{Backup, Retention, VolumeCommands};
 pub use cutover::CutoverSettings;
 pub use notify::{Notify, Schedule};
 pub use stack::{Component, Conflicts, ImageBuild, KubeSecret, Lease, PullSecret, Stack};
@@ -39,6 +41,9 @@ pub struct Config {
     /// The application stack.
     #[serde(default)]
     pub stack: Option<Stack>,
+    /// Backups of the stack's volumes, which also let a cutover or failover move them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backup>,
     /// DNS records that point to the active instance.
     #[serde(default)]
     pub dns: Option<Dns>,

@@ -2,6 +2,7 @@
 //!
 //! Each check adds diagnostics; none stops the others.
 
+mod backup;
 mod builds;
 mod collector;
 mod cutover;
@@ -54,6 +55,7 @@ pub(crate) fn validate(
     plugins::check(config, built_in, &mut collector);
     secrets::check(config, &mut collector);
     state::check(config, &mut collector);
+    backup::check(config, &mut collector);
     cutover::check(config, &mut collector);
     verify::check(config, &mut collector);
     tls::check(config, &mut collector);

@@ -9,4 +9,4 @@ mod step;
 
 pub use role::{Change, Move, Position, Role};
 pub use route::{Direction, Route};
-pub use step::{Effect, HandoffStep, Side, Source};
+pub use step::{CopyStage, Effect, HandoffStep, Side, Source};

@@ -20,8 +20,10 @@ pub struct Route {
 }
 
 const FORWARD: &[HandoffStep] = &[
+    HandoffStep::Precopy,
     HandoffStep::Claim,
     HandoffStep::Freeze,
+    HandoffStep::Copy,
     HandoffStep::Swap,
     HandoffStep::Verify,
     HandoffStep::Activate,

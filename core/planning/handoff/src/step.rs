@@ -24,14 +24,27 @@ pub enum Source {
     Silent,
 }
 
+/// When volumes are copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum CopyStage {
+    /// While their writers still run. The copy is inconsistent, and only shortens the final one.
+    Early,
+    /// After their writers have stopped.
+    Final,
+}
+
 /// The steps of a move. Their names are stored in journals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HandoffStep {
+    /// Copies the volumes while the source still serves.
+    Precopy,
     /// Records that no instance may start a singleton.
     Claim,
     /// Stops the source's singletons and prevents them from starting.
     Freeze,
+    /// Copies what has changed in the volumes, or restores the backups of a dead source.
+    Copy,
     /// Swaps the DNS records in one transaction with expected values.
     Swap,
     /// Reads the DNS records back.
@@ -77,6 +90,9 @@ pub enum Effect {
     Start(Side),
     /// Waits until the singletons are ready.
     AwaitReady(Side),
+    /// Replaces the target's volumes with a verified copy of the source's. Has no effect once the target is active, or
+    /// if the process has lost the lock.
+    CopyVolumes(CopyStage),
     /// Points the DNS records to the given side.
     SwapDns(Side),
     /// Verifies that the DNS records point to the given side.
@@ -87,11 +103,14 @@ impl HandoffStep {
     /// Returns the step's effects in order.
     pub fn effects(self, source: Source) -> &'static [Effect] {
         use Effect::{
-            AwaitReady, AwaitStopped, AwaitTerminating, CloseGuard, OpenGuard, PowerOff, Record, Start, Stop,
-            SwapDns, VerifyDns, WriteEpoch,
+            AwaitReady, AwaitStopped, AwaitTerminating, CloseGuard, CopyVolumes, OpenGuard, PowerOff, Record,
+            Start, Stop, SwapDns, VerifyDns, WriteEpoch,
         };
         use Side::{Source as From, Target as To};
         match (self, source) {
+            (Self::Precopy, Source::Answers) => &[CopyVolumes(CopyStage::Early)],
+            (Self::Precopy, Source::Silent) => &[],
+            (Self::Copy, _) => &[CopyVolumes(CopyStage::Final)],
             (Self::Claim, Source::Answers) => &[Record(Change::Claim)],
             (Self::Claim, Source::Silent) => &[Record(Change::Overrule)],
             (Self::Freeze, Source::Answers) => &[CloseGuard(From), Stop(From), AwaitStopped(From)],
@@ -112,9 +131,17 @@ impl HandoffStep {
         }
     }
 
+    /// Returns whether the step has anything to do in a move with or without volumes.
+    pub fn applies(self, source: Source, has_volumes: bool) -> bool {
+        !matches!(self, Self::Precopy | Self::Copy) || has_volumes && !self.effects(source).is_empty()
+    }
+
     /// Returns the description of the step that is shown to the operator.
     pub fn describe(self, source: Source) -> &'static str {
         match (self, source) {
+            (Self::Precopy, _) => "copy the volumes while the source still serves",
+            (Self::Copy, Source::Answers) => "copy what has changed in the volumes, and verify them",
+            (Self::Copy, Source::Silent) => "restore the newest backups on the target, and verify them",
             (Self::Claim, _) => "block singleton starts on all instances",
             (Self::Freeze, Source::Answers) => {
                 "stop the source's singletons and wait until their pods have terminated"

@@ -52,6 +52,17 @@ pub fn format_list(names: &[impl AsRef<str>], limit: usize) -> String {
     }
 }
 
+/// Formats an age, such as `40 s`, `25 min`, `3 h 05 min` or `2 days`.
+pub fn format_age(seconds: i64) -> String {
+    let seconds = seconds.max(0);
+    match seconds {
+        0..=119 => format!("{seconds} s"),
+        120..=7199 => format!("{} min", seconds / 60),
+        7200..=172_799 => format!("{} h {:02} min", seconds / 3600, seconds % 3600 / 60),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{format_list, percent, sanitise};

@@ -240,7 +240,7 @@ mod tests {
         let of = |api_version: &str, kind: &str, metadata: &str| {
             let text =
                 format!("apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: web{metadata}}}\n");
-            collected(&text).finish().unwrap()[0].identity().2.to_owned()
+            collected(&text).finish().unwrap().objects[0].identity().2.to_owned()
         };
         assert_eq!(of("v1", "Service", ""), "shop");
         assert_eq!(of("v1", "Service", ", namespace: a"), "a");
@@ -257,7 +257,7 @@ mod tests {
         let home = |api_version: &str, kind: &str, metadata: &str| {
             let text =
                 format!("apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: web{metadata}}}\n");
-            collected(&text).finish().unwrap().remove(0).fallback_namespace
+            collected(&text).finish().unwrap().objects.remove(0).fallback_namespace
         };
         let set = ("addons.cluster.x-k8s.io/v1beta1", "ClusterResourceSet");
         assert_eq!(home(set.0, set.1, "").as_deref(), Some("shop"));
@@ -277,7 +277,10 @@ mod tests {
         );
         let mut chart = ObjectCollector::default();
         chart.read("Chart.yaml", "Chart.yaml", "", text);
-        assert_eq!(chart.finish().unwrap()[0].object["metadata"]["labels"], serde_json::json!({"c": "d"}));
+        assert_eq!(
+            chart.finish().unwrap().objects[0].object["metadata"]["labels"],
+            serde_json::json!({"c": "d"})
+        );
     }
 
     #[test]
@@ -288,6 +291,6 @@ mod tests {
                 .finish()
         };
         assert_eq!(two("shop").unwrap_err()[0].code, "HNY0634");
-        assert_eq!(two("default").unwrap().len(), 2);
+        assert_eq!(two("default").unwrap().objects.len(), 2);
     }
 }

@@ -21,10 +21,12 @@ pub enum RunKind {
     NodeUncordon,
     /// Restores an etcd snapshot.
     EtcdRestore,
+    /// Restores the backup of a volume.
+    BackupRestore,
 }
 
 impl RunKind {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Apply,
         Self::Cutover,
         Self::NodeDrain,
@@ -32,6 +34,7 @@ impl RunKind {
         Self::NodeReplace,
         Self::NodeUncordon,
         Self::EtcdRestore,
+        Self::BackupRestore,
     ];
 
     /// Returns the name used in journals and as the prefix of run names, such as `node-drain`.
@@ -44,6 +47,7 @@ impl RunKind {
             Self::NodeReplace => "node-replace",
             Self::NodeUncordon => "node-uncordon",
             Self::EtcdRestore => "etcd-restore",
+            Self::BackupRestore => "backup-restore",
         }
     }
 

@@ -1,6 +1,7 @@
 //! Renders the application stack for one instance from the operator's parameters and those that honey supplies.
 
 mod acme;
+mod backups;
 mod chart_capabilities;
 mod chart_secrets;
 mod components;
@@ -219,8 +220,11 @@ pub async fn render(session: &Session, request: &RenderRequest<'_>) -> Result<Re
     let hooks = rendered.iter().enumerate().filter_map(|(at, entry)| Some((at, entry.hook?))).collect();
     let components = rendered.iter().enumerate();
     let components = components.filter_map(|(at, entry)| Some((at, entry.component.clone()?))).collect();
-    let objects: Vec<StackObject> =
+    let mut objects: Vec<StackObject> =
         rendered.into_iter().map(|entry| object(entry, instance, active, state)).collect();
+    if !active.may_run_singletons(instance) {
+        honey_backup::skip_waits(objects.iter_mut().collect());
+    }
     let mut lost = Box::pin(config_references::check_removed(env, stack, &objects, state, instance)).await;
     lost.extend(config_references::missing_keys(stack, &objects, &places));
     if !lost.is_empty() {
@@ -295,7 +299,7 @@ async fn draft(
     let empty_inputs = empty_inputs::collect(env.config.stack.as_ref().unwrap_or(stack), &renditions);
     let hooks = rendering::skipped_hooks_note(&renditions);
     let mut renditions = renditions.into_iter().map(|one| one.objects);
-    let hidden = sources.iter().flat_map(|source| source.references.clone()).collect();
+    let mut hidden: Placeholders = sources.iter().flat_map(|source| source.references.clone()).collect();
     let objects = renditions.next().unwrap_or_default();
     let images = image_overrides::unconsumed(&stack.images, catalogue, &main.parameters, &objects);
     let mut own = PhasedObjects::new(catalogue.declaration(), catalogue.is_plain(), objects);
@@ -314,6 +318,9 @@ async fn draft(
     };
     user_manifests::mark_migrations(&mut ordered.objects, &stack.migrations, in_other_mode)
         .map_err(FlowError::Diagnostics)?;
+    hidden.extend(
+        backups::add(&env.config, stack, &mut ordered, request.instance).map_err(FlowError::Diagnostics)?,
+    );
     let component_namespaces = stack.components.values().filter_map(|component| component.namespace.as_ref());
     let secret_namespaces = stack.secrets.values().filter_map(|secret| secret.namespace.as_ref());
     for namespace in [&stack.namespace].into_iter().chain(component_namespaces).chain(secret_namespaces) {

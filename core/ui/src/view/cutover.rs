@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::{
     Role, Theme, table,
-    view::{format_duration, run_result::RunResult},
+    view::{backup::Snapshot, format_duration, format_size, run_result::RunResult},
 };
 
 /// State of a cutover step.
@@ -56,6 +56,29 @@ pub struct DnsRecordChange {
     pub after: Vec<String>,
 }
 
+/// A volume that moves.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct MovedVolume {
+    /// `namespace/claim`
+    pub volume: String,
+    /// Its newest complete backup, if it has one.
+    pub backup: Option<Snapshot>,
+    /// Whether that backup is restored, and later writes are lost.
+    pub loses_writes: bool,
+}
+
+impl MovedVolume {
+    fn describe(&self) -> String {
+        match &self.backup {
+            Some(backup) if self.loses_writes => {
+                format!("backup {}; later writes are lost", backup.describe())
+            }
+            Some(backup) => format!("{} at its last backup", format_size(backup.bytes)),
+            None => "size unknown: it has no backup yet".to_owned(),
+        }
+    }
+}
+
 /// A planned or completed cutover: source, target, steps and result.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Cutover {
@@ -80,6 +103,12 @@ pub struct Cutover {
     pub steps: Vec<StepView>,
     /// DNS records that change.
     pub names: Vec<DnsRecordChange>,
+    /// Volumes that move.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<MovedVolume>,
+    /// Estimated seconds for which the final copy keeps their writers stopped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expected_pause_seconds: Option<u64>,
     /// Milliseconds during which no cluster ran the singletons.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gap_ms: Option<u64>,
@@ -146,6 +175,15 @@ impl Cutover {
             vec![sanitise(&name.name, 80), name.record_type.clone(), sanitise(&change, 300)]
         });
         text.push_str(&table::columns(&rows.collect::<Vec<_>>(), 2, theme));
+        for moved in &self.volumes {
+            let _ = writeln!(text, "  volume {}: {}", sanitise(&moved.volume, 320), moved.describe());
+        }
+        if let Some(pause) = self.expected_pause_seconds {
+            let _ = writeln!(
+                text,
+                "expected downtime: about {pause} s, plus the time that the writers take to restart"
+            );
+        }
         if let Some(gap) = self.gap_ms {
             let _ = writeln!(text, "singleton downtime: {}", format_duration(Duration::from_millis(gap)));
         }

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use honey_model::text::sanitise;
+use honey_model::text::{format_age, sanitise};
 use serde::Serialize;
 
-use crate::{Role, Theme, table};
+use crate::{Role, Theme, table, view::format_size};
 
 /// An etcd snapshot stored on a server.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -111,25 +111,6 @@ impl Restore {
             );
         }
         text
-    }
-}
-
-/// Formats an age, such as `40 s`, `25 min`, `3 h 05 min` or `2 days`.
-fn format_age(seconds: i64) -> String {
-    let seconds = seconds.max(0);
-    match seconds {
-        0..=119 => format!("{seconds} s"),
-        120..=7199 => format!("{} min", seconds / 60),
-        7200..=172_799 => format!("{} h {:02} min", seconds / 3600, seconds % 3600 / 60),
-        _ => format!("{} days", seconds / 86_400),
-    }
-}
-
-fn format_size(bytes: u64) -> String {
-    match bytes {
-        0..=1023 => format!("{bytes} B"),
-        1024..=1_048_575 => format!("{} KiB", bytes / 1024),
-        _ => format!("{}.{} MiB", bytes / 1_048_576, bytes % 1_048_576 * 10 / 1_048_576),
     }
 }
 

@@ -3,6 +3,7 @@
 
 pub mod alarm;
 pub mod apply;
+pub mod backup;
 pub mod checks;
 pub mod conformance;
 pub mod cost;
@@ -33,6 +34,17 @@ pub(crate) fn format_duration(time: Duration) -> String {
         0 => format!("{} ms", time.as_millis()),
         1..=59 => format!("{:.1} s", time.as_secs_f64()),
         _ => format!("{} min {:02} s", seconds / 60, seconds % 60),
+    }
+}
+
+/// Formats a size, such as `12 KiB` or `1.5 GiB`.
+pub(crate) fn format_size(bytes: u64) -> String {
+    let decimal = |unit: u64| format!("{}.{}", bytes / unit, bytes % unit * 10 / unit);
+    match bytes {
+        0..=1023 => format!("{bytes} B"),
+        1024..=1_048_575 => format!("{} KiB", bytes / 1024),
+        1_048_576..=1_073_741_823 => format!("{} MiB", decimal(1 << 20)),
+        _ => format!("{} GiB", decimal(1 << 30)),
     }
 }
 

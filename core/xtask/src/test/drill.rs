@@ -6,12 +6,13 @@ use super::programs::Program;
 use crate::profile::Profile;
 
 /// The suites.
-pub(super) const SUITES: [&str; 11] = [
+pub(super) const SUITES: [&str; 12] = [
     "acme",
     "alerts",
     "bad_days",
     "bare_machines",
     ALWAYS_RUN,
+    "data",
     IN_THE_LAB,
     "flannel",
     "foreign_stacks",

@@ -16,6 +16,7 @@ const DISABLE: &str = "# shellcheck disable=";
 const SCRIPTS: &[&str] = &[
     ".ci/run",
     "core/adapters/host-shell/src/may-start.sh",
+    "core/planning/backup/src/mover.sh",
     "tests/support/hosts/assets",
     "tests/support/k3s/cmd/mirror/install.sh",
     "tests/src/hosts/silent-k3s",

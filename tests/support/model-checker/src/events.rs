@@ -7,8 +7,9 @@ use crate::{
     message::{Message, Object, Plan},
     operator::Operator,
     restore::{self, FIRST_MOVE, is_outdated, recovery_outcomes},
-    steps::{Next, handle_failure, next_action, position, retry_effect, unfinished_move},
-    world::World,
+    steps::{handle_failure, next_action, position, retry_effect, unfinished_move},
+    volume,
+    world::{Next, World},
 };
 
 /// A transition, as shown in a counterexample trace.
@@ -59,6 +60,9 @@ pub(crate) fn successors(world: &World, guards: Guards) -> Vec<(Event, World)> {
     if world.budget.restores > 0 {
         push_restore_events(world, guards, &mut all);
     }
+    for (_, after) in &mut all {
+        volume::write(after);
+    }
     all
 }
 
@@ -103,6 +107,11 @@ fn push_command_events(world: &World, index: usize, guards: Guards, all: &mut Ve
             return;
         }
         started.budget.takeovers -= 1;
+        started
+            .operators
+            .iter_mut()
+            .flatten()
+            .for_each(|frozen| frozen.has_lost_lock = world.budget.has_volume);
     }
     if guards.has(Guard::ClusterEpochCheck) && is_outdated(world) {
         all.extend(

@@ -1,9 +1,9 @@
 //! The safeguards. The search disables one at a time to show that each is necessary.
 
-use honey_handoff::{Effect, HandoffStep, Side, Source};
+use honey_handoff::{CopyStage, Effect, HandoffStep, Side, Source};
 use serde::Serialize;
 
-/// A safeguard against a singleton running twice.
+/// A safeguard against a singleton running twice, or losing a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Guard {
@@ -41,11 +41,15 @@ pub enum Guard {
     RecoveryCloses,
     /// Singletons that a restored cluster must not run are suspended before any workload starts.
     RestoreIsHeld,
+    /// A volume is copied again after its writer has stopped.
+    FinalCopy,
+    /// A volume is restored only by the process that holds the lock.
+    RestoreHoldsLock,
 }
 
 impl Guard {
     /// Every safeguard.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 19] = [
         Self::SourceIsClosed,
         Self::TargetIsClosed,
         Self::EndIsAwaited,
@@ -63,6 +67,8 @@ impl Guard {
         Self::NoReturn,
         Self::RecoveryCloses,
         Self::RestoreIsHeld,
+        Self::FinalCopy,
+        Self::RestoreHoldsLock,
     ];
 }
 
@@ -89,6 +95,7 @@ impl Guards {
             Effect::AwaitTerminating(_) => self.has(Guard::StartAwaitsEnd),
             Effect::WriteEpoch(_) => self.has(Guard::SingletonIsMarked),
             Effect::PowerOff(_) => self.has(Guard::PowerIsCut),
+            Effect::CopyVolumes(CopyStage::Final) => self.has(Guard::FinalCopy),
             // DNS records affect only routing, never which singleton runs.
             Effect::SwapDns(Side::Source | Side::Target) | Effect::VerifyDns(_) => false,
             _ => true,

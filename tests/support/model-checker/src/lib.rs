@@ -13,6 +13,7 @@ mod operator;
 mod restore;
 mod search;
 mod steps;
+mod volume;
 mod world;
 
 pub use guards::Guard;

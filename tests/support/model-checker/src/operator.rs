@@ -13,6 +13,8 @@ pub(crate) struct Operator {
     pub(crate) effect: u8,
     /// What the process read before its next write.
     pub(crate) read: Read,
+    /// Whether another process has taken over. Only a copy depends on it, so it is set only if there is a volume.
+    pub(crate) has_lost_lock: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -22,11 +24,20 @@ pub(crate) enum Read {
     Role(u8),
     /// The object to write, the epoch, and whether the object is unchanged since it was read.
     Object(Object, u8, bool),
+    /// A snapshot of the volume, and whether nothing has been written since.
+    Snapshot {
+        is_current: bool,
+    },
 }
 
 impl Operator {
     pub(crate) fn new(plan: Plan, route: Route) -> Self {
-        Self { plan, route, effect: 0, read: Read::Nothing }
+        Self { plan, route, effect: 0, read: Read::Nothing, has_lost_lock: false }
+    }
+
+    /// Returns this process at the start of `route`.
+    pub(crate) fn with_route(self, route: Route) -> Self {
+        Self { route, effect: 0, read: Read::Nothing, ..self }
     }
 
     pub(crate) fn invalidate_read(&mut self, object: Object) {

@@ -12,8 +12,9 @@ use crate::{
     guards::{Guard, Guards},
     operator::Operator,
     restore::{is_outdated, recovery_outcomes},
-    steps::{Next, handle_failure, next_action, position, unfinished_move},
-    world::{SCENARIOS, Scenario, World},
+    steps::{handle_failure, next_action, position, unfinished_move},
+    volume,
+    world::{Next, SCENARIOS, Scenario, World},
 };
 use honey_handoff::{Role, Route};
 
@@ -123,6 +124,9 @@ fn describe(event: Event, world: &World) -> String {
 fn violated_invariant(world: &World, guards: Guards) -> Option<&'static str> {
     if world.containers() > 1 {
         return Some("the singleton runs twice");
+    }
+    if volume::has_lost_writes(world) {
+        return Some("an acknowledged write is lost");
     }
     let is_idle =
         world.operators.iter().all(Option::is_none) && world.clusters.iter().all(|one| one.reachable);

@@ -1,29 +1,22 @@
 //! A process's next action, one read or write at a time, and its failure handling.
 
-use honey_handoff::{Direction, Effect, Move, Position, Role, Route, Side, Source};
+use honey_handoff::{Direction, Effect, HandoffStep, Move, Position, Role, Route, Side, Source};
 
 use crate::{
     guards::{Guard, Guards},
     message::{Change, Message, Object, Plan},
     operator::{Operator, Read},
-    world::World,
+    volume,
+    world::{Next, World},
 };
 
-/// A process's next action.
-pub(crate) enum Next {
-    /// A local or atomic step.
-    Advances(Box<World>),
-    /// Sends a write. The world is the one after a successful response, without the write applied.
-    Sends(Message, Box<World>),
-    /// Blocks until the world changes.
-    Waits,
-    /// Gets no response, or an error.
-    Fails,
-}
-
 pub(crate) fn next_action(world: &World, index: usize, guards: Guards) -> Option<Next> {
-    let operator = world.operators[index]?;
+    let mut operator = world.operators[index]?;
     let mut after = Box::new(*world);
+    let applies = |step: &HandoffStep| step.applies(operator.plan.source, world.budget.has_volume);
+    while operator.route.next().is_some_and(|step| !applies(&step)) {
+        operator.route = operator.route.advance();
+    }
     let Some(step) = operator.route.next() else {
         after.operators[index] = None;
         // Finishing a move archives its journal.
@@ -33,7 +26,7 @@ pub(crate) fn next_action(world: &World, index: usize, guards: Guards) -> Option
         return Some(Next::Advances(after));
     };
     let Some(effect) = guards.effect(step, operator.plan.source, operator.effect) else {
-        after.operators[index] = Some(Operator::new(operator.plan, operator.route.advance()));
+        after.operators[index] = Some(operator.with_route(operator.route.advance()));
         return Some(Next::Advances(after));
     };
     let done = Operator { effect: operator.effect + 1, read: Read::Nothing, ..operator };
@@ -66,6 +59,7 @@ pub(crate) fn next_action(world: &World, index: usize, guards: Guards) -> Option
             let open = matches!(effect, Effect::OpenGuard(_));
             match operator.read {
                 _ if !cluster.reachable => Next::Fails,
+                Read::Snapshot { .. } => Next::Fails,
                 Read::Nothing if open => match active_epoch(world, instance) {
                     Some(epoch) => Next::Advances(with_operator(with_read(Read::Role(epoch)))),
                     None => Next::Fails,
@@ -93,6 +87,7 @@ pub(crate) fn next_action(world: &World, index: usize, guards: Guards) -> Option
             let starts = matches!(effect, Effect::Start(_));
             match operator.read {
                 _ if !cluster.reachable => Next::Fails,
+                Read::Snapshot { .. } => Next::Fails,
                 Read::Nothing if starts => match active_epoch(world, instance) {
                     Some(epoch) => Next::Advances(with_operator(with_read(Read::Role(epoch)))),
                     None => Next::Fails,
@@ -147,6 +142,7 @@ pub(crate) fn next_action(world: &World, index: usize, guards: Guards) -> Option
             then.cluster(operator.instance(side)).power_off();
             Next::Advances(then)
         }
+        Effect::CopyVolumes(stage) => volume::copy(world, index, operator, stage, guards),
         Effect::SwapDns(_) | Effect::VerifyDns(_) => Next::Advances(with_operator(done)),
     })
 }
@@ -169,7 +165,7 @@ pub(crate) fn handle_failure(world: &World, index: usize, guards: Guards) -> Wor
         false => operator.route.direction() == Direction::Forward,
     };
     let back = if rolls_back { Route::rollback_from(position) } else { None };
-    after.operators[index] = back.map(|route| Operator::new(operator.plan, route));
+    after.operators[index] = back.map(|route| operator.with_route(route));
     after
 }
 

@@ -1,4 +1,4 @@
-//! The model's state, limited to what singleton safety depends on so that it can be explored exhaustively.
+//! The model's state, limited to what the safety of singletons and volumes depends on, so that it can be explored exhaustively.
 
 use honey_handoff::Role;
 
@@ -29,6 +29,8 @@ pub struct Scenario {
     pub start_gate: bool,
     /// Whether the singleton is a `CronJob`, whose current Job runs to completion after suspension.
     pub is_cron_job: bool,
+    /// Whether the singleton writes to a volume that moves with it.
+    pub has_volume: bool,
 }
 
 /// One move and no faults.
@@ -42,6 +44,7 @@ const NO_FAULTS: Scenario = Scenario {
     restores: 0,
     start_gate: false,
     is_cron_job: false,
+    has_volume: false,
 };
 
 /// The named scenarios, each sized to be explored in seconds.
@@ -74,6 +77,14 @@ pub const SCENARIOS: &[(&str, Scenario)] = &[
         "a suspended CronJob's Job runs to completion",
         Scenario { moves: 2, takeovers: 1, manual_scale_ups: 1, is_cron_job: true, ..NO_FAULTS },
     ),
+    (
+        "a volume moves while an operator freezes",
+        Scenario { moves: 2, takeovers: 1, manual_scale_ups: 1, has_volume: true, ..NO_FAULTS },
+    ),
+    (
+        "a volume moves while a cluster is unreachable",
+        Scenario { moves: 2, outages: 1, start_gate: true, has_volume: true, ..NO_FAULTS },
+    ),
 ];
 
 impl Scenario {
@@ -81,6 +92,7 @@ impl Scenario {
     pub(crate) fn depends_on(self, guard: Guard) -> bool {
         match guard {
             Guard::ContainersAreCounted => self.force_deletions > 0,
+            Guard::FinalCopy | Guard::RestoreHoldsLock => self.has_volume,
             Guard::PowerIsCut => self.outages > 0,
             Guard::StartIsFenced => self.start_gate,
             Guard::TargetIsHeard => self.restores > 0 && self.outages > 0,
@@ -109,6 +121,8 @@ pub(crate) struct Cluster {
     pub(crate) orphaned: bool,
     pub(crate) reachable: bool,
     pub(crate) powered: bool,
+    /// Whether its volume has every acknowledged write.
+    pub(crate) has_all_writes: bool,
 }
 
 impl Cluster {
@@ -123,6 +137,7 @@ impl Cluster {
             orphaned: false,
             reachable: true,
             powered: true,
+            has_all_writes: active,
         }
     }
 
@@ -245,4 +260,16 @@ impl World {
             late.is_current = false;
         }
     }
+}
+
+/// A process's next action.
+pub(crate) enum Next {
+    /// A local or atomic step.
+    Advances(Box<World>),
+    /// Sends a write. The world is the one after a successful response, without the write applied.
+    Sends(Message, Box<World>),
+    /// Blocks until the world changes.
+    Waits,
+    /// Gets no response, or an error.
+    Fails,
 }

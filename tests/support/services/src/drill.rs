@@ -2,7 +2,7 @@
 
 use crate::{
     CertManager, ServiceError, acme, alerting, busybox, coredns, flannel, gitea, kube_router,
-    local_path_provisioner, loki, traefik,
+    local_path_provisioner, loki, restic, traefik,
 };
 
 /// Installs the programs that the drill suite `suite` needs in addition to those of [`crate::ensure`]. Takes minutes the
@@ -20,6 +20,7 @@ pub fn ensure_for_drill(suite: &str) -> Result<(), ServiceError> {
         "bare_machines" => [traefik, gitea, busybox, coredns, local_path_provisioner]
             .iter()
             .try_for_each(|get| get().map(drop)),
+        "data" => [restic, busybox, local_path_provisioner].iter().try_for_each(|get| get().map(drop)),
         "flannel" => flannel().map(drop),
         "logs" => loki::ensure_built().map(drop),
         "network_policies" => kube_router().map(drop),

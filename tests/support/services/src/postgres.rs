@@ -48,7 +48,7 @@ impl Postgres {
     /// # Errors
     /// Fails if `PostgreSQL` is not installed or does not start.
     pub fn start() -> Result<Self, ServiceError> {
-        let programs = programs::postgres()?;
+        let programs = programs::postgres_binaries()?;
         let (folder, port) = (directory()?, free_port()?);
         let data = folder.path().join("data");
         run(unprivileged_command(&programs.join("initdb"))
@@ -97,7 +97,7 @@ impl Postgres {
     /// Fails if a statement fails.
     pub fn execute(&self, statements: &str) -> Result<(), ServiceError> {
         let port = self.0.port.to_string();
-        let psql = programs::postgres()?.join("psql");
+        let psql = programs::postgres_binaries()?.join("psql");
         run(Command::new(psql)
             .args(["-X", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-U", "postgres", "-p", &port])
             .args(["-c", statements]))
@@ -108,7 +108,7 @@ impl Postgres {
     /// # Errors
     /// Fails if the table does not exist.
     pub fn dump(&self, table: &str) -> Result<String, ServiceError> {
-        let mut dump = Command::new(programs::postgres()?.join("pg_dump"));
+        let mut dump = Command::new(programs::postgres_binaries()?.join("pg_dump"));
         dump.args(["--inserts", "--no-owner", "--no-privileges", "--table", table]).arg(self.url());
         let output = dump.output()?;
         if !output.status.success() {
@@ -127,7 +127,7 @@ impl Postgres {
     /// # Errors
     /// Fails if a statement fails.
     pub fn execute_file(&self, path: &Path) -> Result<(), ServiceError> {
-        let psql = programs::postgres()?.join("psql");
+        let psql = programs::postgres_binaries()?.join("psql");
         run(Command::new(psql).args(["-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", &self.url(), "-f"]).arg(path))
     }
 
@@ -142,7 +142,7 @@ impl Postgres {
 /// # Errors
 /// Fails if the statement fails.
 pub fn query(url: &str, statement: &str) -> Result<String, ServiceError> {
-    let psql = programs::postgres()?.join("psql");
+    let psql = programs::postgres_binaries()?.join("psql");
     let output = Command::new(psql).args(["-XAt", "-c", statement, url]).output()?;
     match output.status.success() {
         true => Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned()),

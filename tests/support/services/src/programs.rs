@@ -17,6 +17,7 @@ pub const PACKAGES: &[(&str, &str)] = &[
     ("psql", "postgresql"),
     ("pgbouncer", "pgbouncer"),
     ("redis-server", "redis-server"),
+    ("sqlite3", "sqlite3"),
     ("curl", "curl"),
     ("buildah", "buildah"),
 ];
@@ -60,6 +61,21 @@ pub(crate) const KUBE_ROUTER: Program = Program {
     tags: "",
     package: None,
 };
+
+const RESTIC: Program = Program {
+    name: "restic",
+    source: "github.com/restic/restic/cmd/restic@v0.18.1",
+    tags: "",
+    package: Some("restic=0.18.1"),
+};
+
+/// Returns the path of restic.
+///
+/// # Errors
+/// See [`ensure`].
+pub fn restic() -> Result<PathBuf, ServiceError> {
+    RESTIC.path()
+}
 
 /// The shipped stack's migration tool, without drivers for other databases.
 const GOOSE: Program = Program {
@@ -400,7 +416,10 @@ pub(crate) fn build(command: &mut Command, name: &str, source: &str) -> Result<(
 }
 
 /// Returns the directory of `PostgreSQL`'s binaries. Debian has one per version.
-pub(crate) fn postgres() -> Result<PathBuf, ServiceError> {
+///
+/// # Errors
+/// Fails if it is not installed.
+pub fn postgres_binaries() -> Result<PathBuf, ServiceError> {
     let versions = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let mut directories: Vec<PathBuf> = versions.map(|version| version.path().join("bin")).collect();
     directories.retain(|directory| Path::new(directory).join("initdb").is_file());

@@ -32,7 +32,8 @@ pub struct Stack {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub migrations: Vec<String>,
     /// Volumes whose data may be lost, such as a cache: `StatefulSet/redis` or `PersistentVolumeClaim/cache`,
-    /// optionally after a namespace and `/`. Any other volume of the stack stops a cutover or failover.
+    /// optionally after a namespace and `/`. They are neither backed up nor moved. Without `[backup]`, any other
+    /// volume of the stack stops a cutover or failover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disposable_volumes: Vec<String>,
     /// Make singletons exit if they lose connectivity, so that `honey failover` can take over from machines

@@ -8,7 +8,7 @@ use super::{Collector, expansion::Expansion, secrets, unknown_name_error};
 use crate::{
     interpolate::{Part, Template},
     path::{self, Path},
-    schema::Config,
+    schema::{Backup, Config},
 };
 
 pub(super) fn check(config: &Config, collector: &mut Collector) {
@@ -45,6 +45,9 @@ pub(super) fn check(config: &Config, collector: &mut Collector) {
                 );
             }
         }
+    }
+    for (key, _, value) in config.backup.iter().flat_map(Backup::variables) {
+        text(value, || path::from_keys(&["backup", key]), config, expansion, collector);
     }
     for (name, value) in &config.values {
         check_value(

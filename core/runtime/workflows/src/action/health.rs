@@ -33,6 +33,7 @@ use super::rehearsal::steps::{self, StepOutcome, context, fault_message};
 use crate::{
     Env, FlowError, Session, Store,
     phase::{
+        backup::{LACKS_DATA, age, lacks_data},
         cluster::access::renew_if_rejected,
         https::pages::ServedPage,
         servers::nodes,
@@ -70,7 +71,7 @@ pub(super) async fn run_all(
 ) -> (Vec<CheckResult>, Vec<ServedPage>) {
     let Session { env, store, .. } = session;
     let is_active = state.active.may_run_singletons(instance);
-    let (expected, running, (service, served), own) = futures::join!(
+    let (expected, running, (service, served), own, backups) = futures::join!(
         with_status_timeout(
             occasion,
             "what is declared",
@@ -83,6 +84,7 @@ pub(super) async fn run_all(
         ),
         Box::pin(check_service(env, store, state, instance, occasion)),
         check_user_defined(env, is_active),
+        with_status_timeout(occasion, "backups", Box::pin(check_backups(env, state, instance, occasion))),
     );
     let adjust_severity = |check: CheckResult| {
         if occasion == Occasion::Verify || check.is_problem() {
@@ -91,7 +93,15 @@ pub(super) async fn run_all(
             downgrade_to_warning(check, instance)
         }
     };
-    ([expected, running, service, own].into_iter().flatten().map(adjust_severity).collect(), served)
+    ([expected, running, service, own, backups].into_iter().flatten().map(adjust_severity).collect(), served)
+}
+
+/// Checks the age of the active instance's backups. An overdue one is no reason to fail the run that may repair it.
+async fn check_backups(env: &Env, state: &State, instance: &str, occasion: Occasion<'_>) -> Vec<CheckResult> {
+    if occasion.is_change() || !state.active.may_run_singletons(instance) {
+        return Vec::new();
+    }
+    age::checks(env, state, instance).await
 }
 
 fn timed_out(subject: &str, code: Code, limit: Duration) -> CheckResult {
@@ -121,6 +131,9 @@ async fn check_service(
 ) -> (Vec<CheckResult>, Vec<ServedPage>) {
     if env.config.stack.is_none() {
         return (vec![CheckResult::undeclared("stack", "no stack is configured")], Vec::new());
+    }
+    if lacks_data(state, instance) {
+        return (vec![CheckResult::skipped("public names", LACKS_DATA)], Vec::new());
     }
     let limit = if occasion == Occasion::Status { RESPONSE_TIMEOUT } else { RETRY_PERIOD + RESPONSE_TIMEOUT };
     let ((mut checks, served), metrics) = futures::join!(
@@ -253,6 +266,9 @@ async fn check_workloads(env: &Env, state: &State, instance: &str, occasion: Occ
     });
     let (problems, may_recover): (Vec<String>, Vec<bool>) =
         futures::future::join_all(results).await.into_iter().flatten().unzip();
+    if !problems.is_empty() && lacks_data(state, instance) {
+        return CheckResult::skipped(WORKLOADS, &format!("{LACKS_DATA}; {}", problems.join("; ")));
+    }
     let found = match objects.len() {
         _ if !problems.is_empty() => Err(problems.join("; ")),
         0 => Ok("the stack has only singletons".to_owned()),

@@ -4,6 +4,7 @@
 mod abandoned_run;
 pub mod adopt;
 pub mod apply;
+pub mod backup;
 pub mod cost;
 pub mod cutover;
 pub mod destroy;

@@ -29,6 +29,7 @@ use super::{
 use crate::{
     Env, FencingState, FlowError, Session, Store, objects,
     phase::{
+        backup::age,
         failover::{lease, start_gate},
         singleton::{fencing::power_control, unknown_nodes},
     },
@@ -137,6 +138,9 @@ async fn assess(
     let subject = if is_down { "a failover" } else { "a cutover" };
     let checks = &mut assessment.checks;
     checks.extend(warnings.map(|warning| to_check(subject, warning)));
+    if !is_down {
+        checks.extend(age::checks(env, state, active).await);
+    }
     let unknown = if is_down { Vec::new() } else { unknown_nodes::list(env, state, active).await };
     checks.push(check_fencing(env, state, &unknown, active, standby));
     if env.config.dns.is_some() {

@@ -9,11 +9,20 @@ pub(super) mod steps;
 use std::time::Instant;
 
 use honey_model::{Diagnostic, Fault, FaultClass, codes, text::sanitise};
-use honey_ports::{Event, store::HistoryEntry};
+use honey_ports::{
+    Event,
+    store::{HistoryEntry, Lock},
+};
 use serde::Serialize;
 
 use super::{apply, cutover::source, health, history};
-use crate::{FlowError, Session, phase::https::pages};
+use crate::{
+    FlowError, Session,
+    phase::{
+        backup::{LACKS_DATA, lacks_data},
+        https::pages,
+    },
+};
 
 pub(crate) const REHEARSAL: &str = "rehearsal";
 
@@ -33,14 +42,24 @@ pub enum RehearsalStep {
     Pages,
     /// Runs those checks under `[verify]` that can be run against a standby.
     Checks,
+    /// Restores the newest backups into scratch space, and runs their checks.
+    Restore,
     /// Checks that the singletons are still stopped.
     Rest,
 }
 
 impl RehearsalStep {
     /// All steps, in execution order.
-    const ALL: [Self; 7] =
-        [Self::Start, Self::Ready, Self::Preflight, Self::Fences, Self::Pages, Self::Checks, Self::Rest];
+    const ALL: [Self; 8] = [
+        Self::Start,
+        Self::Ready,
+        Self::Preflight,
+        Self::Fences,
+        Self::Pages,
+        Self::Restore,
+        Self::Checks,
+        Self::Rest,
+    ];
 
     /// Returns the step's name in output, such as `preflight`.
     pub fn name(self) -> &'static str {
@@ -51,6 +70,7 @@ impl RehearsalStep {
             Self::Fences => "fences",
             Self::Pages => "pages",
             Self::Checks => "checks",
+            Self::Restore => "restore",
             Self::Rest => "rest",
         }
     }
@@ -94,19 +114,19 @@ impl Rehearsal {
 }
 
 /// Rehearses the move to a standby and records it in the project's history. `session` has the standby's configuration.
-/// Can be repeated. Takes the state lock, and at most fifteen minutes.
+/// Can be repeated. Takes the state lock, and at most fifteen minutes plus the time to restore the backups.
 ///
 /// # Errors
 /// HNY0180 or HNY0810 to HNY0813 if no such cutover is possible; HNY0383 if a run is unfinished; HNY0385 if the
 /// operator cancels. A failed step is part of the result, not an error.
 pub async fn rehearse(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
     let lock = apply::lock(&session.store, "rehearse").await?;
-    let result = run_steps(session, to).await;
+    let result = Box::pin(run_steps(session, lock.as_ref(), to)).await;
     lock.release().await?;
     result
 }
 
-async fn run_steps(session: &Session, to: &str) -> Result<Rehearsal, FlowError> {
+async fn run_steps(session: &Session, lock: &dyn Lock, to: &str) -> Result<Rehearsal, FlowError> {
     let Session { env, store, .. } = session;
     let state = store.state().await?;
     let from = source(&env.config, &state, to)?;
@@ -114,11 +134,16 @@ async fn run_steps(session: &Session, to: &str) -> Result<Rehearsal, FlowError> 
     let (started, mut recovery_seconds) = (Instant::now(), None);
     let (mut steps, mut warnings) = (Vec::new(), Vec::new());
     let role = steps::recorded_role(env, to).await;
-    for step in RehearsalStep::ALL {
+    let has_volumes = lacks_data(&state, to);
+    for step in RehearsalStep::ALL.into_iter().filter(|step| has_volumes || *step != RehearsalStep::Restore) {
         let began = Instant::now();
         let phase = format!("rehearsal: {}", step.name());
         env.progress.report(Event::PhaseStarted { phase: phase.clone(), total: None });
         let found = match step {
+            RehearsalStep::Ready | RehearsalStep::Pages | RehearsalStep::Checks if has_volumes => {
+                Ok(format!("not checked: {LACKS_DATA}"))
+            }
+            RehearsalStep::Restore => steps::restore(env, &state, lock, &from, to).await,
             RehearsalStep::Start => steps::start_workloads(env, &state, to).await,
             RehearsalStep::Ready => steps::ready(env, &state, to).await,
             RehearsalStep::Preflight => steps::preflight(session, to, &mut warnings).await,

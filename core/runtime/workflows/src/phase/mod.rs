@@ -3,6 +3,7 @@
 //! The directories group steps by subject. Each may depend only on those after it in this list: `secret`, `cluster`,
 //! `machine`, `singleton`, `https`, `state`, `drift`, `dns`, `failover`, `desired`.
 
+pub(crate) mod backup;
 pub(crate) mod capability;
 pub mod cluster;
 pub mod desired;

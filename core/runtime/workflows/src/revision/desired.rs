@@ -82,13 +82,16 @@ pub(crate) async fn build_desired(
     }
     let followed = Box::pin(stack::start_gate::follow_images(env, cache, &mut objects, &before, state)).await;
     followed.map_err(FlowError::rejected)?;
-    let objects: Vec<_> = objects
+    let mut objects: Vec<_> = objects
         .into_iter()
         .filter_map(|entry| {
             let (address, after) = places.remove(&entry.order)?;
             Some((address, stack::object(entry, instance, active, state), after))
         })
         .collect();
+    if !active.may_run_singletons(instance) {
+        honey_backup::skip_waits(objects.iter_mut().map(|(_, object, _)| object).collect());
+    }
     stack::register_singletons(fencing, objects.iter().map(|(_, object, _)| object)).await;
     let RollbackTarget { desired, changeable: open } =
         rollback_target(&env.config, instance, active, state, objects, &secrets);

@@ -157,6 +157,10 @@ pub(crate) async fn adapt_to_instance(
     if let Some(name) = start_gate_name(&env.config, instance) {
         stack.objects.values_mut().for_each(|recorded| lease::set_dns_name(&mut recorded.object, &name));
     }
+    stack
+        .objects
+        .values_mut()
+        .for_each(|recorded| honey_backup::set_instance(&mut recorded.object, instance));
     if has_label(env).await? {
         let label = |instance| cluster_label(&env.config, instance);
         let (theirs, ours) = (label(source), label(instance));

@@ -534,8 +534,14 @@ fn finish(state: &mut State, key: &Key, pod: &Value, pod_uid: &str, exit: i32, l
     }
     state.stop_run(pod_uid);
     let reason = if exit == 0 { "Completed" } else { "Error" };
-    let statuses =
-        container_statuses(pod, &json!({"terminated": {"exitCode": exit, "reason": reason}}), false, 0);
+    let mut terminated = json!({"exitCode": exit, "reason": reason});
+    if exit == 0 && pod["metadata"]["labels"]["honey.dev/backup"].is_string() {
+        // The lab has no files, so every backup pod reports an empty snapshot.
+        let is_early = pod["spec"].to_string().contains(r#""precopy""#);
+        let tags = if is_early { "pending" } else { "complete" };
+        terminated["message"] = json!(format!("00000000 {:.19} {tags} 0", now_text()));
+    }
+    let statuses = container_statuses(pod, &json!({"terminated": terminated}), false, 0);
     state.change(key, |object| {
         object["status"]["phase"] = json!(if exit == 0 { "Succeeded" } else { "Failed" });
         object["status"]["containerStatuses"] = statuses;

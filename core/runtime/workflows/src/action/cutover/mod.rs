@@ -3,12 +3,14 @@
 //! `preflight` checks both instances and produces a `plan`. Once the operator has approved it, [`run`] has `execute`
 //! perform the steps of [`Route::PLANNED`]:
 //!
-//! 1. [`Claim`](HandoffStep::Claim): records in the state that the role is moving; no singleton may start.
-//! 2. [`Freeze`](HandoffStep::Freeze): stops the source's singletons, or powers its machines off.
-//! 3. [`Swap`](HandoffStep::Swap): points the DNS records to the target (`dns`).
-//! 4. [`Verify`](HandoffStep::Verify): reads the records back.
-//! 5. [`Activate`](HandoffStep::Activate): records the target as active. This is the point of no return.
-//! 6. [`Thaw`](HandoffStep::Thaw): starts the singletons on the target.
+//! 1. [`Precopy`](HandoffStep::Precopy): copies the volumes, if there are any, while the source still serves.
+//! 2. [`Claim`](HandoffStep::Claim): records in the state that the role is moving; no singleton may start.
+//! 3. [`Freeze`](HandoffStep::Freeze): stops the source's singletons, or powers its machines off.
+//! 4. [`Copy`](HandoffStep::Copy): copies what has changed in the volumes, or restores their backups.
+//! 5. [`Swap`](HandoffStep::Swap): points the DNS records to the target (`dns`).
+//! 6. [`Verify`](HandoffStep::Verify): reads the records back.
+//! 7. [`Activate`](HandoffStep::Activate): records the target as active. This is the point of no return.
+//! 8. [`Thaw`](HandoffStep::Thaw): starts the singletons on the target.
 //!
 //! A failure before that point rolls back with [`TurnBack`](HandoffStep::TurnBack),
 //! [`Reactivate`](HandoffStep::Reactivate), [`Restart`](HandoffStep::Restart) and [`SwapBack`](HandoffStep::SwapBack).
@@ -31,6 +33,7 @@ pub use honey_handoff::{HandoffStep, Source};
 pub use plan::{
     CutoverPlan, DnsMove, OffConfirmation, Singleton,
     saved::{SavedCutover, preflight_saved},
+    volumes::{VolumeCopy, estimate_pause, preview_volumes},
 };
 pub use preflight::{
     check_kind::FactSource,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use honey_backup::{Destination, Task};
 use honey_cluster_ops::{epoch::EpochRecord, guard};
 use honey_config::Config;
 use honey_desired::{guard_address, kubeconfig_address};
@@ -11,6 +12,7 @@ use honey_ports::{
     CallContext,
     capability::PowerState,
     cluster::{Cluster, ObjectName},
+    store::Lock,
 };
 use serde_json::{Value, json};
 
@@ -22,6 +24,10 @@ use crate::{
     },
     epoch,
     phase::{
+        backup::{
+            moved_volumes,
+            mover::{Movers, for_each},
+        },
         servers::nodes,
         singleton::{fencing::power_control, singleton_status},
     },
@@ -104,6 +110,17 @@ pub(super) async fn ready(env: &Env, state: &State, to: &str) -> StepOutcome {
         0 => "the stack has only singletons".to_owned(),
         count => format!("{count} workloads"),
     })
+}
+
+/// Restores the newest backup of each volume on the standby. Touches neither its volumes nor the repositories.
+pub(super) async fn restore(env: &Env, state: &State, lock: &dyn Lock, from: &str, to: &str) -> StepOutcome {
+    let (volumes, movers) = (moved_volumes(state, to), Movers::new(env, state, to, lock));
+    let drill = |volume| async move {
+        let snapshot = movers.newest(volume, from).await?;
+        movers.run(volume, Task::Restore(&snapshot, Destination::Scratch)).await?;
+        Ok(format!("{volume} from snapshot {}", snapshot.id))
+    };
+    for_each(&volumes, drill).await.map(|all| all.join(", ")).map_err(|fault| fault_message(&fault))
 }
 
 pub(super) async fn preflight(session: &Session, to: &str, warnings: &mut Vec<Diagnostic>) -> StepOutcome {

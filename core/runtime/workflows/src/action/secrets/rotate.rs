@@ -75,6 +75,12 @@ pub async fn plan(
     let Session { env, store, .. } = session;
     let state = store.state().await?;
     let generated = is_generated(env, instance, name)?;
+    if env.config.backup.as_ref().is_some_and(|backup| backup.password_secret() == Some(name.as_str())) {
+        return Err(rotation_error(
+            "a new password would not open the existing backups",
+            "add it to each repository with `restic key add`, then change the secret and run `honey apply`",
+        ));
+    }
     if state.active == Active::NoInstance {
         return Err(rotation_error(
             "nothing to rotate: no instance is active yet",

@@ -21,6 +21,7 @@ use crate::{
     epoch,
     instance::Role,
     phase::{
+        backup::lacks_data,
         cluster::access::renew_if_rejected,
         singleton::singleton_status::{self, wanted},
     },
@@ -97,10 +98,14 @@ pub(super) async fn query_cluster(
     let workloads = records_in_scope(state, name).filter_map(|(address, record)| workload(address, record));
     // A `CronJob` has no replicas to count.
     let counted = workloads.filter(|(object, _)| object.kind != "CronJob");
+    let is_without_data = lacks_data(state, name);
     let observations = counted.map(|(object, singleton)| async move {
         let live = cluster.get(context, &object).await?;
         let readiness = match &live {
-            Some(_) => cluster.readiness(context, &object).await?,
+            Some(_) => match cluster.readiness(context, &object).await? {
+                Readiness::Failed { message } if is_without_data => Readiness::Progressing { message },
+                other => other,
+            },
             None => Readiness::Failed { message: "it does not exist".to_owned() },
         };
         Ok(WorkloadStatus {

@@ -176,6 +176,9 @@ fn instance_uses<'a>(mut uses: Uses<'a>, config: &Config, name: &str, active: bo
             }
         }
     }
+    for (key, _, text) in config.backup.iter().flat_map(honey_config::schema::Backup::variables) {
+        uses.text(text, &path_of(&["backup", key]));
+    }
     // These secrets are deployed to the clusters.
     if config.notify.as_ref().is_some_and(|notify| notify.schedule.is_some()) {
         uses.notify(config);

@@ -15,7 +15,10 @@ use honey_ports::{
 };
 use tokio::time::Instant;
 
-use super::active_role::{self, with_replicas};
+use super::{
+    active_role::{self, with_replicas},
+    copy,
+};
 use crate::{
     Env, FencingState, Session, Store,
     action::cutover::{
@@ -52,20 +55,21 @@ pub(super) async fn perform(
 ) -> Result<bool, Fault> {
     // The store may be slow, so read-only effects run concurrently with the lock check.
     if matches!(effect, Effect::VerifyDns(_) | Effect::AwaitReady(_)) {
-        let read = Box::pin(dispatch(session, session, plan, effect));
+        let read = Box::pin(dispatch(session, session, lock, plan, effect));
         return Ok(futures::try_join!(lock.check_held(), read)?.1);
     }
     // If the lock is still held, no other process wrote the state, whichever request finished first.
     let (held, state) = futures::join!(lock.check_held(), session.store.state());
     held?;
     let read = Box::new(session.with_state(&state?));
-    Box::pin(dispatch(session, &read, plan, effect)).await
+    Box::pin(dispatch(session, &read, lock, plan, effect)).await
 }
 
 /// Performs the effect. `read` has the state as of the lock check; code that runs after a state change uses `session`.
 async fn dispatch(
     session: &Session,
     read: &Session,
+    lock: &dyn Lock,
     plan: &CutoverPlan,
     effect: Effect,
 ) -> Result<bool, Fault> {
@@ -105,7 +109,15 @@ async fn dispatch(
         Effect::PowerOff(side) => fencing::fence_instance(env, store, fencing, instance(side)).await,
         Effect::OpenGuard(side) => open_guard(&read.env, &read.store, instance(side)).await,
         Effect::Start(side) => start_singletons(read, plan, side).await,
-        Effect::AwaitReady(side) => wait_until_ready(env, plan, instance(side)).await,
+        Effect::AwaitReady(side) => {
+            wait_until_ready(env, plan, instance(side)).await?;
+            if !plan.volumes.is_empty() {
+                // Best effort: Kubernetes restarts them anyway.
+                let _ = copy::restart_crashed_pods(env, &store.state().await?, instance(side)).await;
+            }
+            Ok(())
+        }
+        Effect::CopyVolumes(stage) => Box::pin(copy::copy(session, lock, plan, stage)).await,
         Effect::SwapDns(side) => match &plan.dns {
             Some(dns) if side == Side::Target && is_source_dead => {
                 return Box::pin(move_records(env, store, plan, dns)).await;

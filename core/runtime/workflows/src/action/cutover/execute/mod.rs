@@ -2,6 +2,7 @@
 
 pub(super) mod active_role;
 pub(super) mod confirmed_off;
+mod copy;
 pub(super) mod effects;
 pub(super) mod run;
 pub(super) mod steps;

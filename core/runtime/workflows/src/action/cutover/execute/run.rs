@@ -114,7 +114,7 @@ pub struct AbortPlan {
     /// The cutover in the opposite direction, if the target is already active.
     pub reverse: Option<CutoverPlan>,
     /// The steps of `reverse` if there is one, otherwise those that roll `cutover` back.
-    pub steps: &'static [HandoffStep],
+    pub steps: Vec<HandoffStep>,
 }
 
 impl AbortPlan {
@@ -122,7 +122,8 @@ impl AbortPlan {
     fn for_position(position: Position, cutover: CutoverPlan) -> Option<Self> {
         let reverse = (position == Position::AtTarget).then(|| cutover.reversed());
         let route = if reverse.is_some() { Route::PLANNED } else { Route::rollback_from(position)? };
-        Some(Self { cutover, reverse, steps: route.steps() })
+        let steps = reverse.as_ref().unwrap_or(&cutover).steps_of(route);
+        Some(Self { cutover, reverse, steps })
     }
 }
 
@@ -200,7 +201,7 @@ pub async fn abort_as_planned(
 }
 
 fn describe_abort(procedure: &Procedure<'_>, plan: &CutoverPlan) -> String {
-    let mut steps = plan.steps().iter().map(|&step| JournalledStep { step, source: plan.source });
+    let mut steps = plan.steps().into_iter().map(|step| JournalledStep { step, source: plan.source });
     let open = steps.find(|step| procedure.note(step).is_none());
     let name = open.and_then(|step| serde_json::json!(step).as_str().map(str::to_owned));
     format!("{}; {ABORTED}", history::describe_progress(name))

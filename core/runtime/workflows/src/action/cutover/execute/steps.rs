@@ -64,6 +64,10 @@ pub(crate) async fn run_steps(
     let began = Instant::now();
     let (mut steps, mut failed, mut because) = (Vec::new(), None, None);
     while let Some(step) = route.next() {
+        if !plan.needs(step) {
+            route = route.advance();
+            continue;
+        }
         let forward = route.direction() == Direction::Forward;
         let fault = match session.env.cancel.is_canceled() && forward && step != HandoffStep::Thaw {
             true => cancelled_fault(),

@@ -1,5 +1,6 @@
 //! Derives the source and the singletons of a move from the state.
 
+use honey_backup::Volume;
 use honey_config::Config;
 use honey_k8s_objects::singleton;
 use honey_model::{Active, Code, Diagnostic, State, codes, kube_object};
@@ -11,6 +12,8 @@ use crate::{
         cutover::{Source, dns::records::dns_move},
         records::workload,
     },
+    objects::recorded,
+    phase::backup::moved_volumes,
 };
 
 /// Returns the active instance, if a cutover from it to `to` is possible.
@@ -102,6 +105,14 @@ pub(crate) fn singletons(state: &State, from: &str, to: &str) -> Result<Vec<Sing
     Ok(found)
 }
 
+/// Returns the volumes that move: those that the source backs up, unless they have been declared disposable since.
+pub(crate) fn volumes(config: &Config, state: &State, from: &str) -> Vec<Volume> {
+    let disposable = config.stack.as_ref().map_or(&[][..], |stack| &stack.disposable_volumes);
+    let declared = recorded(state, from).filter(|object| honey_backup::is_listed(object, disposable));
+    let declared: Vec<Volume> = declared.flat_map(Volume::defined_by).collect();
+    moved_volumes(state, from).into_iter().filter(|volume| !declared.contains(volume)).collect()
+}
+
 /// Rebuilds the plan of the cutover in progress from the state, which keeps the pre-cutover records until the target is
 /// activated.
 pub(crate) async fn from_state(config: &Config, store: &Store) -> Result<Option<CutoverPlan>, FlowError> {
@@ -114,6 +125,7 @@ pub(crate) async fn from_state(config: &Config, store: &Store) -> Result<Option<
         epoch: *epoch,
         lineage: state.lineage.clone(),
         singletons: singletons(&state, from, to)?,
+        volumes: volumes(config, &state, from),
         dns: dns_move(config, &state, from, to)?,
         source: Source::Answers,
         because: None,

@@ -3,7 +3,9 @@
 pub(super) mod from_state;
 pub(super) mod saved;
 pub(super) mod stale_plan;
+pub(super) mod volumes;
 
+use honey_backup::Volume;
 use honey_engine::{RunKind, procedure};
 use honey_handoff::{HandoffStep, Move, Route, Source};
 use honey_model::{Digest, text::sanitise};
@@ -31,6 +33,9 @@ pub struct CutoverPlan {
     pub lineage: String,
     /// The singletons to stop on the source and start on the target.
     pub singletons: Vec<Singleton>,
+    /// The volumes to copy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<Volume>,
     /// The DNS move; `None` if the configuration has no DNS records.
     pub dns: Option<DnsMove>,
     /// Whether the source is reachable or must be powered off.
@@ -94,8 +99,17 @@ impl DnsMove {
 
 impl CutoverPlan {
     /// The steps to the target, in order.
-    pub fn steps(&self) -> &'static [HandoffStep] {
-        Route::PLANNED.steps()
+    pub fn steps(&self) -> Vec<HandoffStep> {
+        self.steps_of(Route::PLANNED)
+    }
+
+    /// Returns the steps of `route` that this move needs.
+    pub(crate) fn steps_of(&self, route: Route) -> Vec<HandoffStep> {
+        route.steps().iter().copied().filter(|step| self.needs(*step)).collect()
+    }
+
+    pub(crate) fn needs(&self, step: HandoffStep) -> bool {
+        step.applies(self.source, !self.volumes.is_empty())
     }
 
     /// Returns the singletons that the move starts, each with a display name such as `Deployment/worker`.

@@ -30,10 +30,13 @@ use crate::{
         },
         plan::{
             CUTOVER_VERSION,
-            from_state::{singletons, source},
+            from_state::{self, singletons, source},
         },
     },
-    phase::{failover::lease, secret::required_secrets::check_plugins, singleton::fencing::power_control},
+    phase::{
+        backup::LACKS_DATA, failover::lease, secret::required_secrets::check_plugins,
+        singleton::fencing::power_control,
+    },
 };
 
 /// Checks the source and the target, and plans the cutover. Changes nothing. The plan may be run only if the scorecard
@@ -99,6 +102,7 @@ fn plan_from_state(config: &Config, state: &State, to: &str) -> Result<CutoverPl
         epoch: state.active.epoch() + 1,
         lineage: state.lineage.clone(),
         singletons: singletons(state, &from, to)?,
+        volumes: from_state::volumes(config, state, &from),
         dns: None,
         source: Source::Answers,
         because: None,
@@ -157,6 +161,7 @@ pub async fn prepare_failover(session: &Session, to: &str) -> Result<(CutoverPla
         epoch,
         lineage: state.lineage.clone(),
         singletons: singletons(&state, &from, to)?,
+        volumes: from_state::volumes(&env.config, &state, &from),
         dns: None,
         source: Source::Silent,
         because: None,
@@ -240,6 +245,13 @@ async fn check_roles(session: &Session, state: &State, plan: &CutoverPlan, score
         );
         for (check, found) in [(NODES, nodes), (WORKLOADS, workloads)] {
             match found {
+                Ok(CheckOutcome::Failed(why)) if check.name == WORKLOADS.name && !plan.volumes.is_empty() => {
+                    score.add_outcome(
+                        check,
+                        CheckOutcome::Skipped(format!("{LACKS_DATA}; {why}")),
+                        plan.source,
+                    );
+                }
                 Ok(found) => score.add_outcome(check, found, plan.source),
                 // This failure cannot be waived.
                 Err(why) => score.add(check_kind::TAKEOVER, Err(why)),

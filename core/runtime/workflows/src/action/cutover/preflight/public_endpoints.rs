@@ -15,6 +15,7 @@ use super::{
 use crate::{
     FlowError, Session,
     phase::{
+        backup::{LACKS_DATA, lacks_data},
         https::{
             certificates::{CertificateStatus, evaluate},
             pages::{self, PageResults, ServedPage},
@@ -66,7 +67,11 @@ pub(super) async fn run(session: &Session, to: &str) -> Result<HttpChecks, FlowE
             return Ok(results);
         }
     };
-    results.checks.push((HTTP, check_pages(&probed, &mut results.warnings).into()));
+    let pages = match check_pages(&probed, &mut results.warnings) {
+        Err(why) if lacks_data(&state, to) => CheckOutcome::Skipped(format!("{LACKS_DATA}; {why}")),
+        other => other.into(),
+    };
+    results.checks.push((HTTP, pages));
     let is_proxied = session.env.config.dns.as_ref().is_some_and(|dns| dns.proxied);
     if let Some(found) = check_certificates(
         &probed.served,

@@ -1,8 +1,9 @@
-//! Stops a move that would leave data behind: volumes do not move with production. The state shows which stack objects
+//! Stops a move that would leave data behind: only volumes that are backed up move with production. The state shows which stack objects
 //! have volumes; others, such as those that a database operator creates, are found only in a cluster.
 
 use std::collections::BTreeSet;
 
+use honey_backup::Volume;
 use honey_desired::kubeconfig_address;
 use honey_model::{Diagnostic, State, codes, kubernetes::DEFAULT_NAMESPACE, text::sanitise};
 use serde_json::Value;
@@ -25,9 +26,10 @@ struct Owner {
     title: String,
 }
 
-/// The volumes that a move leaves behind.
+/// What a move does with each volume.
 #[derive(Default)]
 pub(super) struct Volumes {
+    moved: Vec<String>,
     /// Those that are declared disposable or do not belong to the stack.
     may_stay: Vec<String>,
     blocking: Vec<String>,
@@ -45,7 +47,11 @@ pub(super) async fn find(env: &Env, state: &State, plan: &CutoverPlan) -> Volume
         // Reachability is a separate check.
         None => list(&plan.to).await.unwrap_or_default(),
     };
-    let (owners, mut volumes) = (volume_owners(recorded(state, &plan.from), &claims), Volumes::default());
+    let is_moved = |object: &Value| Volume::defined_by(object).iter().any(|one| plan.volumes.contains(one));
+    let claims: Vec<Value> = claims.into_iter().filter(|claim| !is_moved(claim)).collect();
+    let owners = volume_owners(recorded(state, &plan.from).filter(|object| !is_moved(object)), &claims);
+    let mut volumes =
+        Volumes { moved: plan.volumes.iter().map(ToString::to_string).collect(), ..Volumes::default() };
     if owners.is_empty() {
         return volumes;
     }
@@ -71,10 +77,13 @@ pub(super) async fn find(env: &Env, state: &State, plan: &CutoverPlan) -> Volume
 impl Volumes {
     /// Adds a failed check for the volumes that must not stay on `from`, and a warning for the others.
     pub(super) fn record(self, score: &mut Scorecard, from: &str) {
-        let Self { may_stay, blocking } = self;
+        let Self { moved, may_stay, blocking } = self;
+        if blocking.is_empty() && !moved.is_empty() {
+            score.add(VOLUMES, Ok(format!("these volumes move: {}", moved.join(", "))));
+        }
         if !blocking.is_empty() {
             let text = format!(
-                "the data of {} would stay on `{from}`; move it to a database or bucket that both instances use, or, \
+                "the data of {} would stay on `{from}`; add [backup] and apply both instances to move it, or, \
                  if it may be lost or you copy it yourself, add {blocking:?} to `disposable-volumes` in [stack]",
                 blocking.join(", ")
             );
@@ -82,7 +91,7 @@ impl Volumes {
         }
         if !may_stay.is_empty() {
             let text = format!("data in volumes stays on `{from}`: {}", may_stay.join(", "));
-            let help = "keep data that must move in a database or bucket that both instances can reach, or copy it beforehand";
+            let help = "to move the volumes of the stack, add [backup] to the configuration";
             score
                 .warnings
                 .push(Diagnostic::warning(codes::VOLUMES_NOT_MOVED, text).with_help(help).at("stack"));
