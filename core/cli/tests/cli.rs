@@ -62,7 +62,7 @@ fn stdout(output: &Output) -> String {
 }
 
 /// Every command with its path, hidden ones too.
-const COMMANDS: [&[&str]; 78] = [
+const COMMANDS: [&[&str]; 83] = [
     &[],
     &["init"],
     &["validate"],
@@ -99,6 +99,11 @@ const COMMANDS: [&[&str]; 78] = [
     &["etcd", "snapshot"],
     &["etcd", "list"],
     &["etcd", "restore"],
+    &["backup"],
+    &["backup", "now"],
+    &["backup", "list"],
+    &["backup", "restore"],
+    &["backup", "verify"],
     &["state"],
     &["state", "show"],
     &["state", "list"],

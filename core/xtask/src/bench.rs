@@ -6,6 +6,7 @@ mod cluster;
 mod commands;
 mod compile;
 mod cutover;
+mod data;
 mod deploy;
 mod host_scaling;
 mod hosts;
@@ -72,6 +73,8 @@ pub(crate) enum Area {
     Cluster,
     /// Stacks of 70 and 2 000 objects on a real API server, compared with kubectl. Takes 15 minutes; needs root and Go.
     Deploy,
+    /// Back up, restore and move 1 GB between real clusters, compared with restic. Takes 10 minutes; needs root and Go.
+    Data,
     /// A clean debug build, and the time from an edit to passing unit tests. Takes 15 minutes; runs only if named.
     Build,
 }
@@ -123,6 +126,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), TaskError> {
             Err(why) if arguments.area.is_some() => return Err(TaskError::Message(why)),
             Err(why) => eprintln!("skipping the deploy benchmarks: {why}"),
         }
+    }
+    if is_selected(Area::Data) {
+        lines.extend(data::measure(&honey)?);
     }
     if is_selected(Area::Hosts) {
         match honey_test_hosts::machine::unsupported_reason() {

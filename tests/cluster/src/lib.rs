@@ -5,6 +5,7 @@
 //! tests with thousands of objects.
 
 mod application;
+pub mod backups;
 mod certificate;
 pub mod cluster;
 mod dns;

@@ -162,6 +162,25 @@ impl TestCluster {
         }
     }
 
+    /// Removes k3s and its data from a test host that is powered off.
+    ///
+    /// # Panics
+    /// If the host has no k3s.
+    pub fn wipe_disk(&self, number: usize) {
+        let root = self.server(number).root();
+        let units = ["k3s", "k3s-agent"].map(|name| root.join(format!("etc/systemd/system/{name}.service")));
+        let unit = units.into_iter().filter(|path| path.exists());
+        for path in ["var/lib/rancher", "etc/rancher", "usr/local/bin/k3s"]
+            .map(|path| root.join(path))
+            .into_iter()
+            .chain(unit)
+        {
+            let removed =
+                if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
+            removed.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        }
+    }
+
     /// Returns a test host by its number, starting at 1.
     pub fn server(&self, number: usize) -> &TestHost {
         &self.hosts[number - 1]

@@ -87,13 +87,3 @@ fn worker_host_number(operator: &Operator) -> usize {
     });
     node_name.trim_start_matches("box-").parse().unwrap_or_else(|_| panic!("`{node_name}`"))
 }
-
-fn wipe_disk(cluster: &TestCluster, number: usize) {
-    let server = cluster.server(number);
-    for path in ["var/lib/rancher", "etc/rancher", "usr/local/bin/k3s", "etc/systemd/system/k3s.service"] {
-        let path = server.root().join(path);
-        let removed =
-            if path.is_dir() { std::fs::remove_dir_all(&path) } else { std::fs::remove_file(&path) };
-        removed.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    }
-}

@@ -3,11 +3,12 @@
 #![allow(clippy::print_stdout, reason = "prints diagnostics on failure")]
 
 mod clusters;
+mod etcd;
 
 use std::{collections::BTreeSet, process::Command};
 
-use clusters::{Clusters, INSTANCES, PASSWORD};
-use honey_cluster_tests::test_cluster::step;
+use clusters::{Clusters, INSTANCES};
+use honey_cluster_tests::{backups::PASSWORD, test_cluster::step};
 
 const FILES: &str = "files-db-0";
 const CREATE_FILES: &str = "chown 999:998 . && chmod 750 . && echo a >private && chown 1234:1235 private && \
@@ -62,9 +63,11 @@ fn no_acknowledged_row_is_lost_and_backups_restore() {
     step("the schedule prunes only its own history", || {
         let others = restic(clusters, FILES, &["snapshots", "--json", "--host=away"]);
         clusters
+            .base
             .kubectl(home, &["create", "job", "scheduled", "--from=cronjob/honey-backup-files-db-0"])
             .success();
         clusters
+            .base
             .kubectl(home, &["wait", "job/scheduled", "--for=condition=Complete", "--timeout=5m"])
             .success();
         let listed = clusters.honey(&["backup", "list", FILES, "--json"]).success().json();
@@ -81,7 +84,7 @@ fn no_acknowledged_row_is_lost_and_backups_restore() {
     });
     step("a wrong password is named", || {
         let patch = r#"{"stringData":{"RESTIC_PASSWORD":"another"}}"#;
-        clusters.kubectl(home, &["patch", "secret", "honey-backup", "-p", patch]).success();
+        clusters.base.kubectl(home, &["patch", "secret", "honey-backup", "-p", patch]).success();
         let failed = clusters.honey(&["backup", "now", FILES, "--json"]).exits_with(1).output();
         assert!(failed.contains("the password does not open the repository"));
         clusters.honey(&["apply", "--yes"]).success();
@@ -94,7 +97,7 @@ fn no_acknowledged_row_is_lost_and_backups_restore() {
     step("fail over to the dumps", || {
         let backed_up = clusters.wait_for_writes();
         clusters.honey(&["backup", "now"]).success();
-        clusters.cluster.server(1).power_off().unwrap();
+        clusters.base.cluster.server(1).power_off().unwrap();
         let moved = clusters.honey(&["failover", "--to", away, "--confirm-off", home, "--yes"]).success();
         assert!(moved.output().contains("later writes are lost"));
         clusters.wait_for_writes();
@@ -111,8 +114,8 @@ fn assert_has(clusters: &Clusters, instance: &str, rows: &[BTreeSet<String>; 2])
 
 /// Runs restic without honey, as the manual describes.
 fn restic(clusters: &Clusters, claim: &str, arguments: &[&str]) -> String {
-    let (access_key, secret_key) = clusters.bucket.credentials();
-    let repository = format!("s3:{}/state/backups/volumes/shop/{claim}", clusters.bucket.endpoint());
+    let (access_key, secret_key) = clusters.base.bucket.credentials();
+    let repository = format!("s3:{}/state/backups/volumes/shop/{claim}", clusters.base.bucket.endpoint());
     let mut command = Command::new(honey_test_services::restic().unwrap());
     command.args(["--no-cache", "--no-lock", "--repo", &repository]).args(arguments);
     command.envs([

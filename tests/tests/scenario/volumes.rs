@@ -4,7 +4,7 @@ use honey_lab::kube::{ContainerFault, JobFault};
 use honey_tests::scene::Scene;
 use serde_json::{Value, json};
 
-use super::own_stack::project;
+use super::{node::machine, own_stack::project};
 
 const DATABASE: &str = "\
 apiVersion: apps/v1
@@ -32,13 +32,9 @@ spec:
 
 fn two_instances() -> Scene {
     let scene = project(json!({ "source": "k8s", "namespace": "shop" }), &[("k8s/app.yaml", DATABASE)]);
-    apply_both(&scene);
-    scene
-}
-
-fn apply_both(scene: &Scene) {
     scene.honey(&["apply", "--yes"]).success();
     scene.honey(&["apply", "--provider", "ovh", "--yes"]).success();
+    scene
 }
 
 fn add_backups(scene: &Scene) {
@@ -80,7 +76,9 @@ fn backed_up_volume_moves_with_its_writer_and_a_failed_copy_rolls_back() {
     let standby = scene.cluster("ovh");
     standby.script_container("web:2", ContainerFault::NeverReady);
     scene.write("k8s/app.yaml", DATABASE.replace("web:1", "web:2"));
-    apply_both(&scene);
+    scene.honey(&["apply", "--provider", "ovh", "--yes"]).success();
+    scene.honey(&["apply", "--yes"]).success();
+    scene.honey(&["sync", "--yes"]).success();
     assert_eq!(writers(&scene), [1, 0]);
     assert_eq!(object(&scene, "ovh", "batch", "cronjobs")["spec"]["suspend"], true);
     let ready = scene.honey(&["readiness"]).success().output();
@@ -111,7 +109,7 @@ fn unfinished_restore_keeps_the_writer_stopped_and_blocks_an_apply() {
     scene.honey(&["apply", "--yes"]).success();
     let replicas = || object(&scene, "hetzner", "apps", "statefulsets")["spec"]["replicas"].clone();
     let restore = ["backup", "restore", "data-db-0", "--confirm", "data-db-0"];
-    scene.honey(&restore[..3]).exits_with(1);
+    scene.honey(&restore[..3]).exits_with(2);
     assert_eq!(replicas(), 1, "it was not confirmed");
 
     scene.cluster("hetzner").script_job("honey-mover", JobFault::Fail { log: "damaged pack".to_owned() });
@@ -123,4 +121,43 @@ fn unfinished_restore_keeps_the_writer_stopped_and_blocks_an_apply() {
     scene.honey(&restore).success();
     assert_eq!(replicas(), 1);
     scene.assert_converged();
+}
+
+#[test]
+fn volume_of_a_dead_node_is_restored_before_its_writer_starts() {
+    let scene = project(json!({ "source": "k8s", "namespace": "shop" }), &[("k8s/app.yaml", DATABASE)]);
+    add_backups(&scene);
+    scene.honey(&["apply", "--yes"]).success();
+    let cluster = scene.cluster("hetzner");
+    let claim = || object(&scene, "hetzner", "", "persistentvolumeclaims");
+    let (old, pod) = (claim(), object(&scene, "hetzner", "", "pods"));
+    let host = pod["spec"]["nodeName"].as_str().unwrap();
+    let rule = json!({ "key": "kubernetes.io/hostname", "operator": "In", "values": [host] });
+    let volume = json!({
+        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": { "name": old["spec"]["volumeName"] },
+        "spec": {
+            "local": { "path": "/data" }, "claimRef": { "namespace": "shop", "name": "data-db-0" },
+            "nodeAffinity": { "required": { "nodeSelectorTerms": [{ "matchExpressions": [rule] }] } },
+        },
+    });
+    cluster.write_as("provisioner", &volume).unwrap();
+    let node = &host[host.rfind("node-").unwrap()..];
+    let replace = ["node", "replace", node, "--confirm", node];
+    let alive = scene.honey(&[&replace[..], &["--alive"]].concat()).exits_with(1).output();
+    assert!(alive.contains("HNY0845"), "a live node has newer data than its backup: {alive}");
+
+    scene.block_on(scene.lab().world().power_machine(&machine(&scene, "hetzner", node).id, false)).unwrap();
+    scene.until("the node is reported as not ready", || {
+        scene.honey(&["node", "replace", node, "--plan-only"]).output().contains("later writes are lost")
+    });
+    let replicas = || cluster.objects("apps", "statefulsets")[0]["spec"]["replicas"].clone();
+    cluster.script_job("honey-mover", JobFault::Fail { log: "damaged pack".to_owned() });
+    scene.honey(&replace).exits_with(4);
+    assert_eq!(replicas(), 0);
+
+    cluster.clear_scripts();
+    let replaced = scene.honey(&replace);
+    assert!(matches!(replaced.code, 0 | 5), "{}", replaced.transcript());
+    assert_eq!(replicas(), 1);
+    assert_ne!(claim()["metadata"]["uid"], old["metadata"]["uid"]);
 }

@@ -135,6 +135,8 @@ functions! {
     EtcdSave: "h_etcd_save" [Text("NAME")] => Step;
     /// Stops k3s and every container that it started.
     EtcdStop: "h_etcd_stop" [] => Step;
+    /// Moves aside the token, keys and certificates that tie the machine to its cluster.
+    EtcdForget: "h_etcd_forget" [] => Step;
     /// Resets etcd to a snapshot on disk.
     EtcdRestore: "h_etcd_restore" [Text("FILE")] => Step;
     /// Starts k3s, waiting at most `WAIT` seconds. In quarantined mode the API responds, but nothing acts on its

@@ -69,7 +69,7 @@ impl Mover<'_> {
         let history = if let Task::List(other) = task { other } else { instance };
         let mut pod = Pod::new(volume, image, history, objects);
         match task {
-            Task::Backup => pod.backup("backup", commands, ""),
+            Task::Backup => pod.backup(commands, ""),
             Task::PreCopy => pod.restic("precopy", Some(DATA), &[]),
             Task::FinalCopy => pod.restic("backup", Some(DATA), &[("KIND", "final")]),
             Task::List(_) => pod.restic("list", None, &[]),
@@ -80,11 +80,7 @@ impl Mover<'_> {
         if let Some(secrets) = scheduled.get("imagePullSecrets") {
             template["spec"]["imagePullSecrets"] = secrets.clone();
         }
-        Ok(json!({
-            "apiVersion": "batch/v1", "kind": "Job",
-            "metadata": { "name": self.job_name(task), "namespace": volume.namespace },
-            "spec": { "suspend": true, "backoffLimit": 0, "activeDeadlineSeconds": timeout_seconds, "template": template },
-        }))
+        Ok(suspended_job(&self.job_name(task), &volume.namespace, &template, timeout_seconds))
     }
 
     fn restore<'a>(&self, mut pod: Pod<'a>, snapshot: &Snapshot, to: Destination) -> Result<Pod<'a>, String> {
@@ -121,4 +117,12 @@ impl Mover<'_> {
         pod.claim_siblings();
         Ok(pod)
     }
+}
+
+pub(crate) fn suspended_job(name: &str, namespace: &str, template: &Value, timeout_seconds: u64) -> Value {
+    json!({
+        "apiVersion": "batch/v1", "kind": "Job",
+        "metadata": { "name": name, "namespace": namespace },
+        "spec": { "suspend": true, "backoffLimit": 0, "activeDeadlineSeconds": timeout_seconds, "template": template },
+    })
 }

@@ -1,8 +1,9 @@
-//! Backups of volumes with restic. Pure.
+//! Backups of volumes and [`etcd`] snapshots with restic. Pure.
 //!
 //! [`add_to_stack`] gives each volume a `CronJob`, and makes it and the volume's writers singletons. [`Mover`] builds the
 //! Jobs that honey starts itself. Both run `mover.sh`, so no data passes through honey.
 
+pub mod etcd;
 mod job;
 mod pod;
 mod schedule;

@@ -1,11 +1,13 @@
 #!/bin/sh
-# Backs up or restores the volume at /volume/data with restic. The first argument names the action.
+# Backs up or restores the volume at /volume/data with restic, or without VOLUME the etcd snapshots below /server. The
+# first argument names the action.
 #
 # Each instance has its own history in the repository, under the host name HOST. A snapshot starts with the tag
 # `pending`, because restic also saves one that lacks unreadable files. Only `complete` ones are ever chosen for a restore.
 # The result is the container's termination message: one line per snapshot.
 set -eu
-export RESTIC_REPOSITORY="s3:${BUCKET_URL%/}/volumes/$VOLUME" RESTIC_CACHE_DIR=/tmp/restic TZ=UTC
+repository=${VOLUME:+volumes/$VOLUME}
+export RESTIC_REPOSITORY="s3:${BUCKET_URL%/}/${repository:-etcd/$HOST}" RESTIC_CACHE_DIR=/tmp/restic TZ=UTC
 
 # As PID 1, the shell must forward the signal, so that restic removes its lock.
 trap 'trap "" TERM; kill -TERM 0; wait; exit 143' TERM
@@ -19,7 +21,7 @@ attempt() {
 fail() {
     case $1 in
     3) why="some files cannot be read" ;;
-    10) why="the bucket has no repository for this volume" ;;
+    10) why="the bucket has no such repository" ;;
     11) why="the repository is locked; a lock whose process is gone expires after 30 minutes" ;;
     12) why="the password does not open the repository" ;;
     *) why="restic failed" ;;
@@ -53,6 +55,14 @@ complete() {
 
 report() { printf '%.8s %s %s %s\n' "$id" "$(date +%Y-%m-%dT%H:%M:%S)" "$1" "$bytes" >/dev/termination-log; }
 
+# Applies the retention, if there is one.
+prune() {
+    [ -n "${KEEP:-}" ] || return 0
+    run forget --host "$HOST" --tag pending --keep-within 1d
+    # shellcheck disable=SC2086 # KEEP is a list of flags.
+    run forget --host "$HOST" --tag complete --prune $KEEP
+}
+
 # Saves what a restore is about to overwrite, unless the newest snapshot has it. Retention never removes it.
 keep_aside() {
     [ -z "$(find data -mindepth 1 -maxdepth 1 ! -name lost+found)" ] || save kept --skip-if-unchanged
@@ -64,16 +74,36 @@ cd /volume
 [ -z "${BREAK_LOCKS:-}" ] || run unlock --remove-all
 
 case $1 in
-scheduled | backup)
+backup)
     attempt unlock || true
     # The final copy reads every file: a write through a memory map may not have changed its times.
     if [ "$KIND" = final ]; then save pending --force; else save pending; fi
     complete
-    if [ "$1" = scheduled ]; then
-        run forget --host "$HOST" --tag pending --keep-within 1d
-        # shellcheck disable=SC2086 # KEEP is a list of flags.
-        run forget --host "$HOST" --tag complete --prune $KEEP
-    fi
+    prune
+    ;;
+# A snapshot opens only with the token of its time.
+upload-etcd)
+    newest=
+    for file in /server/db/snapshots/*; do
+        case ${file##*/} in *.part | '*') continue ;; esac
+        if [ -z "$newest" ] || [ "$(stat -c %Y "$file")" -ge "$(stat -c %Y "$newest")" ]; then newest=$file; fi
+    done
+    [ -n "$newest" ] || exit 0
+    token=/server/db/tokens/${newest##*/}
+    [ -f "$token" ] || token=/server/token
+    mkdir data && cp -p "$newest" data/snapshot && cp -p "$token" data/token
+    attempt unlock || true
+    save pending --time "$(date -r "$newest" '+%Y-%m-%d %H:%M:%S')"
+    KIND=etcd
+    complete
+    prune
+    ;;
+download-etcd)
+    run restore "$SNAPSHOT" --target . --no-lock --verify
+    mkdir -p /server/db/snapshots /server/db/tokens
+    cp -p data/token "/server/db/tokens/backup-$SNAPSHOT"
+    cp -p data/snapshot "/server/db/snapshots/backup-$SNAPSHOT.part"
+    mv "/server/db/snapshots/backup-$SNAPSHOT.part" "/server/db/snapshots/backup-$SNAPSHOT"
     ;;
 precopy)
     attempt unlock || true

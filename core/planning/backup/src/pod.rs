@@ -90,21 +90,14 @@ impl<'a> Pod<'a> {
     pub(crate) fn restic(&mut self, action: &str, mounted: Option<&str>, variables: &[(&str, &str)]) {
         let volume = self.volume.to_string();
         let common = [("HOST", self.instance), ("VOLUME", &volume)];
-        let variable = |(name, value): &(&str, &str)| json!({ "name": name, "value": value });
-        let is_read_only = !["keep", "unpack", "restore"].contains(&action);
-        mounted.inspect(|name| self.add_own_volume(name));
-        let mount = |name| json!({ "name": name, "mountPath": "/volume/data", "readOnly": is_read_only });
-        self.containers.push(json!({
-            "name": action,
-            "image": self.image,
-            "command": ["sh", "-c", include_str!("mover.sh"), "mover", action],
-            "envFrom": [{ "secretRef": { "name": SHARED_NAME } }],
-            "env": common.iter().chain(variables).map(variable).collect::<Vec<_>>(),
-            "volumeMounts": mounted.map(mount).as_slice(),
-            // Only root can read every file and restore its owner.
-            "securityContext": { "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false },
-            "resources": { "requests": { "cpu": "10m", "memory": "64Mi" } },
-        }));
+        let mut container = restic_container(self.image, action, &[&common, variables].concat());
+        if let Some(name) = mounted {
+            self.add_own_volume(name);
+            let is_read_only = !["keep", "unpack", "restore"].contains(&action);
+            container["volumeMounts"] =
+                json!([{ "name": name, "mountPath": "/volume/data", "readOnly": is_read_only }]);
+        }
+        self.containers.push(container);
     }
 
     /// Adds a user's `script`, in a copy of the first container that mounts the volume.
@@ -122,7 +115,10 @@ impl<'a> Pod<'a> {
         }
         // Kubernetes expands `$(NAME)` and `$$` in a command.
         let command = json!(["sh", "-ec", script.replace('$', "$$")]);
-        let mut container = json!({ "name": name, "command": command, "volumeMounts": mounts });
+        let mut container = json!({
+            "name": name, "command": command, "volumeMounts": mounts,
+            "terminationMessagePolicy": "FallbackToLogsOnError",
+        });
         let kept = ["image", "imagePullPolicy", "env", "envFrom", "workingDir", "securityContext"];
         copy_fields(original, &mut container, &kept);
         self.containers.push(container);
@@ -138,7 +134,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Adds the steps of a backup while the writers run.
-    pub(crate) fn backup(&mut self, action: &str, commands: &VolumeCommands, keep: &str) {
+    pub(crate) fn backup(&mut self, commands: &VolumeCommands, keep: &str) {
         let (kind, mounted) = match (&commands.dump, &commands.load) {
             (None, _) => ("live", DATA),
             (Some(_), None) => ("copy", DUMP),
@@ -147,14 +143,11 @@ impl<'a> Pod<'a> {
         if let Some(script) = &commands.dump {
             self.command("dump", script);
         }
-        self.restic(action, Some(mounted), &[("KIND", kind), ("KEEP", keep)]);
+        self.restic("backup", Some(mounted), &[("KIND", kind), ("KEEP", keep)]);
     }
 
     /// Returns the pod template. With `excludes_writers`, the pod and the volume's writers never run at the same time.
     pub(crate) fn template(mut self, excludes_writers: bool) -> Value {
-        for container in &mut self.containers {
-            container["terminationMessagePolicy"] = json!("FallbackToLogsOnError");
-        }
         let mut last = self.containers.pop().unwrap_or_default();
         last["name"] = json!(MAIN);
         let mut spec = json!({
@@ -190,6 +183,22 @@ impl<'a> Pod<'a> {
         }
         json!({ "metadata": { "labels": { (LABEL): self.volume.id() } }, "spec": spec })
     }
+}
+
+/// Returns a container that runs an action of `mover.sh`.
+pub(crate) fn restic_container(image: &str, action: &str, variables: &[(&str, &str)]) -> Value {
+    let variable = |(name, value): &(&str, &str)| json!({ "name": name, "value": value });
+    json!({
+        "name": action,
+        "image": image,
+        "command": ["sh", "-c", include_str!("mover.sh"), "mover", action],
+        "envFrom": [{ "secretRef": { "name": SHARED_NAME } }],
+        "env": variables.iter().map(variable).collect::<Vec<_>>(),
+        // Only root can read every file and restore its owner.
+        "securityContext": { "runAsUser": 0, "runAsNonRoot": false, "allowPrivilegeEscalation": false },
+        "resources": { "requests": { "cpu": "10m", "memory": "64Mi" } },
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    })
 }
 
 fn copy_fields(from: &Value, to: &mut Value, fields: &[&str]) {

@@ -10,6 +10,7 @@ use honey_stack::RenderedObject;
 use serde_json::{Value, json};
 
 use crate::{
+    etcd,
     pod::{LABEL, Pod, SHARED_NAME},
     volume::{ANNOTATION, CLAIM, Volume, name_of, namespace_of, templates},
 };
@@ -19,8 +20,8 @@ pub fn settings(backup: &Backup) -> BTreeMap<String, Value> {
     backup.variables().map(|(_, name, value)| (name.to_owned(), json!(value))).collect()
 }
 
-/// Makes the writers of each volume that is not `disposable` singletons, and returns the objects that back it up on
-/// `instance`. `environment` is [`settings`] with placeholders.
+/// Makes the writers of each volume that is not `disposable` singletons, and returns the objects that back up
+/// those volumes and etcd on `instance`. `environment` is [`settings`] with placeholders.
 ///
 /// # Errors
 /// HNY0884 for each volume that cannot be moved, and each entry of `[backup.volumes]` that cannot be used.
@@ -78,9 +79,14 @@ pub fn add_to_stack(
         errors.dedup();
         return Err(errors);
     }
-    let namespaces: BTreeSet<&String> = volumes.iter().map(|(volume, _)| &volume.namespace).collect();
+    let Retention { last, daily, weekly, monthly } = backup.keep;
+    let keep =
+        format!("--keep-last {last} --keep-daily {daily} --keep-weekly {weekly} --keep-monthly {monthly}");
+    let namespaces: BTreeSet<&str> =
+        volumes.iter().map(|(volume, _)| volume.namespace.as_str()).chain([etcd::NAMESPACE]).collect();
     let shared = namespaces.into_iter().flat_map(|namespace| shared_objects(namespace, environment));
-    Ok(shared.chain(volumes.iter().map(|(volume, _)| cron_job(volume, backup, instance, &all))).collect())
+    let schedules = volumes.iter().map(|(volume, _)| cron_job(volume, backup, instance, &keep, &all));
+    Ok(shared.chain(schedules).chain([etcd::cron_job(backup, instance, &keep)]).collect())
 }
 
 /// Returns whether `names` has the object as `Kind/name`, with or without its namespace.
@@ -130,12 +136,9 @@ fn shared_objects(namespace: &str, environment: &BTreeMap<String, Value>) -> [Va
     ]
 }
 
-fn cron_job(volume: &Volume, backup: &Backup, instance: &str, objects: &[&Value]) -> Value {
-    let Retention { last, daily, weekly, monthly } = backup.keep;
-    let keep =
-        format!("--keep-last {last} --keep-daily {daily} --keep-weekly {weekly} --keep-monthly {monthly}");
+fn cron_job(volume: &Volume, backup: &Backup, instance: &str, keep: &str, objects: &[&Value]) -> Value {
     let mut pod = Pod::new(volume, &backup.image, instance, objects);
-    pod.backup("scheduled", &backup.commands(&volume.namespace, &volume.claim), &keep);
+    pod.backup(&backup.commands(&volume.namespace, &volume.claim), keep);
     let (cron, period) = backup.period().unwrap_or_default();
     let mut object = json!({
         "apiVersion": "batch/v1", "kind": "CronJob",
@@ -156,7 +159,7 @@ fn cron_job(volume: &Volume, backup: &Backup, instance: &str, objects: &[&Value]
 
 /// Makes a backup `CronJob` of another instance write to the history of `instance`. Other objects are unchanged.
 pub fn set_instance(object: &mut Value, instance: &str) {
-    if Volume::of_schedule(object).is_some()
+    if (Volume::of_schedule(object).is_some() || etcd::is_schedule(object))
         && let Some(Value::Array(variables)) =
             object.pointer_mut("/spec/jobTemplate/spec/template/spec/containers/0/env")
     {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 pub(crate) const CLAIM: &str = "PersistentVolumeClaim";
 /// The annotation of a backup `CronJob` that names its claim.
-pub(crate) const ANNOTATION: &str = "honey.dev/backup-of";
+pub(crate) const ANNOTATION: &str = "backup.honey.dev/claim";
 
 /// A persistent volume claim.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -35,7 +35,7 @@ This page is generated from `core/planning/config/src/schema.rs`. To update it, 
 Relative paths start from the directory of the file, and `~/` is your home directory.
 
 References are expanded in `shared.*.settings`, machine settings, the `parameters` of the stack and its components,
-`stack.secrets.*.data` and `values.*.input`. `${shared.NAME.OUTPUT}` is an output of a shared resource, `${values.NAME}` is
+`stack.secrets.*.data`, `values.*.input`, and the address and keys in `backup`. `${shared.NAME.OUTPUT}` is an output of a shared resource, `${values.NAME}` is
 a value, and `${secret:NAME}` is a secret. Write `$${` for a literal `${`.
 ";
 

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The directory with the token of each snapshot that may have another than the server, under the snapshot's name.
+pub const SNAPSHOT_TOKENS: &str = "/var/lib/rancher/k3s/server/db/tokens";
+
 /// One etcd operation, performed with k3s commands. Part of [`crate::host::Step`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EtcdStep {
@@ -12,6 +15,8 @@ pub enum EtcdStep {
     },
     /// Stops k3s and every container that it started.
     Stop,
+    /// Moves aside the token, keys and certificates that tie the machine to its cluster. k3s must be stopped.
+    ArchiveIdentity,
     /// Restores a snapshot with this server as the only member. k3s must be stopped.
     Restore {
         /// The snapshot's file name.

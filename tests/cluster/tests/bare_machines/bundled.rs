@@ -42,7 +42,7 @@ pub(crate) fn install(cluster: &TestCluster) {
     operator
         .write("traefik.json", &json!({ "apiVersion": "v1", "kind": "List", "items": objects }).to_string());
     operator.write("bundled.yaml", include_str!("bundled.yaml"));
-    operator.write("local_path.yaml", include_str!("local_path.yaml"));
+    operator.write("local_path.yaml", honey_cluster_tests::backups::PROVISIONER);
     for file in ["traefik.json", "local_path.yaml", "bundled.yaml"] {
         pods::apply(operator, file);
     }

@@ -3,7 +3,7 @@
 use honey_cluster_tests::{Operator, TestCluster, WorkerLog, cluster::members, test_cluster::until};
 use serde_json::json;
 
-use super::{wait_until_healthy, wipe_disk};
+use super::wait_until_healthy;
 
 const CONFIRM: [&str; 2] = ["--confirm", "honeydue-home"];
 
@@ -63,7 +63,7 @@ pub(crate) fn check_restore_after_quorum_loss(cluster: &TestCluster, log: &Worke
     log.assert_no_overlap();
 
     for number in [2, 3] {
-        wipe_disk(cluster, number);
+        cluster.wipe_disk(number);
         cluster.server(number).power_on().unwrap();
     }
     operator.honey(&["node", "replace", "node-2", "node-3", "--confirm", "node-2,node-3"]).success();

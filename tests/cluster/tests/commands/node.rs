@@ -7,7 +7,7 @@ use honey_cluster_tests::{
 };
 use serde_json::{Value, json};
 
-use super::{wait_until_healthy, wipe_disk, worker_host_number};
+use super::{wait_until_healthy, worker_host_number};
 
 /// A pod whose disruption budget blocks every eviction.
 const UNEVICTABLE_POD: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: stay, namespace: default}\nspec:\n  replicas: 1\n  selector: {matchLabels: {app: stay}}\n  template:\n    metadata: {labels: {app: stay}}\n    spec:\n      nodeSelector: {kubernetes.io/hostname: NODE}\n      terminationGracePeriodSeconds: 1\n      containers:\n      - {name: stay, image: 'docker.io/library/answer:1', imagePullPolicy: Never}\n---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: stay, namespace: default}\nspec:\n  minAvailable: 1\n  selector: {matchLabels: {app: stay}}\n";
@@ -167,7 +167,7 @@ pub(crate) fn check_replace(cluster: &TestCluster, log: &WorkerLog, number: usiz
     let (witness, server) = (cluster.server(number % 3 + 1), format!("node-{number}"));
     cluster.server(number).power_off().unwrap();
     let before = members(witness);
-    wipe_disk(cluster, number);
+    cluster.wipe_disk(number);
     // honey cannot confirm that an unreachable machine is off.
     let replace = ["node", "replace", &server, "--confirm", &server];
     until("replace rejects the unreachable node", || {
@@ -191,7 +191,7 @@ pub(crate) fn check_rebuild(cluster: &TestCluster, log: &WorkerLog) {
     let operator = &cluster.operator;
     let before = members(cluster.server(1));
     cluster.server(3).power_off().unwrap();
-    wipe_disk(cluster, 3);
+    cluster.wipe_disk(3);
     operator.kubectl(&["delete", "node", "box-3"]).success();
     cluster.server(3).power_on().unwrap();
     // Under load, two servers may lose their etcd leader. k3s then restarts its API, and honey cannot plan until it is

@@ -24,7 +24,7 @@ spec:
           image: shop.test/postgres:1
           securityContext: { runAsUser: 999 }
           command: [sh, -ec, "[ -d $PGDATA ] || create-database; exec postgres -h '*' -k /tmp"]
-          env: &postgres
+          env:
             - { name: PGDATA, value: /data/pg }
             - { name: PGHOST, value: 10.43.0.50 }
             - { name: PGUSER, value: postgres }
@@ -43,7 +43,10 @@ spec:
       containers:
         - name: client
           image: shop.test/postgres:1
-          env: *postgres
+          env:
+            - { name: PGHOST, value: 10.43.0.50 }
+            - { name: PGUSER, value: postgres }
+            - { name: PATH, value: "/usr/lib/postgresql/bin:/bin" }
           command:
             - sh
             - -c

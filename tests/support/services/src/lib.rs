@@ -44,7 +44,8 @@ pub use port::free_port;
 pub use postgres::{Pooler, Postgres, query};
 pub use programs::{
     InstallTime, PACKAGES, actionlint, alerting, cargo_deny, ensure, ensure_gitea, ensure_traefik, gitea,
-    goose, helm_version, kube_router, mailer, metrics, postgres_binaries, renderers, restic, site, traefik,
+    goose, helm_version, kube_router, mailer, metrics, postgres_binaries, renderers, restic, restic_version,
+    site, traefik,
 };
 pub use redis::Redis;
 pub use s3::S3;

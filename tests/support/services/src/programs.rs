@@ -69,6 +69,11 @@ const RESTIC: Program = Program {
     package: Some("restic=0.18.1"),
 };
 
+/// Returns the version of [`restic`].
+pub fn restic_version() -> &'static str {
+    RESTIC.source.rsplit('@').next().unwrap_or_default()
+}
+
 /// Returns the path of restic.
 ///
 /// # Errors

@@ -3,6 +3,7 @@
 
 h_etcd_folder=/var/lib/rancher/k3s/server/db
 h_etcd_snapshots=/var/lib/rancher/k3s/server/db/snapshots
+h_etcd_tokens=/var/lib/rancher/k3s/server/db/tokens
 h_etcd_mark=$h_state/etcd.aside
 # Read by k3s beside its configuration; while it is there, the API answers and nothing acts on it.
 h_etcd_quarantine=/etc/rancher/k3s/config.yaml.d/99-honey-quarantine.yaml
@@ -55,6 +56,26 @@ h_etcd_stopped() {
     esac
 }
 
+# h_etcd_forget: makes the machine look new to k3s, so that it accepts the certificates of a restored cluster.
+h_etcd_forget() {
+    h_etcd_stopped
+    h_k3s_data=/var/lib/rancher/k3s
+    # The snapshots on this disk need the old token.
+    for h_file_name in "$h_etcd_snapshots"/*; do
+        if [ -f "$h_file_name" ] && [ -f "$h_k3s_data/server/token" ] && [ ! -e "$h_etcd_tokens/${h_file_name##*/}" ]; then
+            mkdir -p "$h_etcd_tokens"
+            cp -p "$h_k3s_data/server/token" "$h_etcd_tokens/${h_file_name##*/}"
+        fi
+    done
+    h_aside=$(mktemp -d "$h_k3s_data/before-restore.XXXXXX")
+    for h_file_name in "$h_k3s_data"/server/tls "$h_k3s_data"/server/cred "$h_k3s_data"/server/token \
+        "$h_k3s_data"/agent/*.crt "$h_k3s_data"/agent/*.key "$h_k3s_data"/agent/*.kubeconfig; do
+        [ ! -e "$h_file_name" ] || mv "$h_file_name" "$h_aside"
+    done
+    sed -i '/^server:/d; /^token:/d' /etc/rancher/k3s/config.yaml
+    h_changed
+}
+
 # h_etcd_restore FILE: k3s keeps the data that was there as etcd-old-*.
 h_etcd_restore() {
     [ -f "$h_etcd_snapshots/$1" ] || h_fail etcd "there is no snapshot $1 on this server"
@@ -69,6 +90,9 @@ h_etcd_restore() {
             grep -v '^server:' "$h_file_name" >"$h_trash/config.yaml.d/${h_file_name##*/}" || :
         fi
     done
+    if [ -f "$h_etcd_tokens/$1" ]; then
+        printf 'token-file: %s\n' "$h_etcd_tokens/$1" >"$h_trash/config.yaml.d/99-honey-token.yaml"
+    fi
     # Where k3s sends snapshots to S3 too, it would look for this one there.
     h_etcd_do timeout 900 k3s server --config "$h_trash/config.yaml" --cluster-reset --etcd-s3=false \
         --cluster-reset-restore-path="$h_etcd_snapshots/$1" || h_etcd_failed "k3s did not restore the snapshot"

@@ -1,7 +1,10 @@
 //! `honey etcd list`.
 
 use clap::Args;
-use honey_maintenance::etcd::snapshot::{StoredSnapshot, list};
+use honey_maintenance::etcd::{
+    bucket,
+    snapshot::{SnapshotList, StoredSnapshot, list},
+};
 use honey_model::{Diagnostic, codes};
 use honey_ui::view::{
     apply::ProgressMode,
@@ -21,6 +24,9 @@ pub(crate) struct Arguments {
     /// Instance to use [default: the active instance; project.default before the first apply]
     #[arg(long, value_name = "NAME")]
     pub(crate) provider: Option<String>,
+    /// List those in the bucket of `[backup]` instead; needs a running cluster
+    #[arg(long)]
+    pub(crate) backups: bool,
 }
 
 const EXAMPLES: &str = "\
@@ -31,7 +37,13 @@ Examples:
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     with_session(context, Scope::One(arguments.provider.as_deref()), ProgressMode::Nothing, async |wired| {
         let instance = Context::selected_instance(&wired.loaded)?;
-        let listed = list(&wired.session.env, &wired.session.store, &instance).await?;
+        let (env, store) = (&wired.session.env, &wired.session.store);
+        let listed = match arguments.backups {
+            true => {
+                SnapshotList { snapshots: bucket::list(env, store, &instance).await?, silent: Vec::new() }
+            }
+            false => list(env, store, &instance).await?,
+        };
         let unreachable = listed.silent.iter().map(|(server, fault)| {
             Diagnostic::warning(codes::SERVER_NOT_QUERIED, format!("cannot query {server}: {fault}"))
         });

@@ -1,7 +1,10 @@
 //! `honey etcd restore`.
 
 use clap::Args;
-use honey_maintenance::etcd::restore::{prepare, run as execute};
+use honey_maintenance::etcd::{
+    bucket::download,
+    restore::{prepare, run as execute},
+};
 use honey_ui::view::{apply::ProgressMode, etcd::Restore as RestoreView};
 use serde_json::json;
 
@@ -22,7 +25,7 @@ use crate::{
 #[derive(Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// Snapshot name from `honey etcd list`, or `latest`
+    /// Snapshot name from `honey etcd list`, or `latest`; one in the bucket is first downloaded to a server
     #[arg(value_name = "SNAPSHOT")]
     pub(crate) snapshot: String,
     /// Instance to use [default: the active instance; project.default before the first apply]
@@ -48,14 +51,9 @@ Examples:
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     with_session(context, Scope::One(arguments.provider.as_deref()), ProgressMode::Events, async |wired| {
         let instance = Context::selected_instance(&wired.loaded)?;
-        let preview = prepare(
-            &wired.session.env,
-            &wired.session.store,
-            &instance,
-            &arguments.snapshot,
-            &arguments.without,
-        )
-        .await?;
+        let (env, store) = (&wired.session.env, &wired.session.store);
+        download(env, store, &instance, &arguments.snapshot).await?;
+        let preview = prepare(env, store, &instance, &arguments.snapshot, &arguments.without).await?;
         let cluster = format!("{}-{instance}", wired.session.env.config.project.name);
         let plan = &preview.plan;
         let view = RestoreView {

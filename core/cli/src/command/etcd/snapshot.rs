@@ -1,7 +1,7 @@
 //! `honey etcd snapshot`.
 
 use clap::Args;
-use honey_maintenance::etcd::snapshot::save;
+use honey_maintenance::etcd::{bucket::upload, snapshot::save};
 use honey_ui::view::apply::ProgressMode;
 
 use super::list::snapshot_line;
@@ -14,7 +14,7 @@ use crate::{
 /// Take a snapshot on one server.
 ///
 /// k3s also takes a snapshot every 12 hours and keeps five. Snapshots from this command are in addition to
-/// those.
+/// those. With `[backup]`, the snapshot is also uploaded to the bucket.
 #[derive(Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Arguments {
@@ -38,17 +38,18 @@ Examples:
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     with_session(context, Scope::One(arguments.provider.as_deref()), ProgressMode::Events, async |wired| {
         let instance = Context::selected_instance(&wired.loaded)?;
-        let stored = save(
-            &wired.session.env,
-            &wired.session.store,
-            &instance,
-            &arguments.name,
-            arguments.server.as_deref(),
-        )
-        .await?;
+        let (env, store) = (&wired.session.env, &wired.session.store);
+        let stored = save(env, store, &instance, &arguments.name, arguments.server.as_deref()).await?;
+        let uploaded = upload(env, store, &instance, &stored.server).await?;
         wired.view.clear();
         let line = snapshot_line(&stored);
-        context.output.show(|_| format!("{} on {}", line.name, line.server), &line)?;
+        let mut text = format!("{} on {}", line.name, line.server);
+        let mut document = serde_json::to_value(&line).unwrap_or_default();
+        if let Some(name) = uploaded {
+            text = format!("{text}, and {name} in the bucket");
+            document["backup"] = name.into();
+        }
+        context.output.show(|_| text, &document)?;
         Ok(Exit::Done)
     })
 }

@@ -49,7 +49,7 @@ pub(crate) struct Arguments {
     /// Confirm that the machine is off, if honey cannot verify that
     #[arg(long)]
     pub(crate) machine_is_off: bool,
-    /// Discard volumes whose data is only on the node's disk
+    /// Start the volumes on the node's disk empty, even if their data exists nowhere else
     #[arg(long)]
     pub(crate) delete_volumes: bool,
     /// Confirm without a prompt by repeating the nodes' names (node-2,node-3)

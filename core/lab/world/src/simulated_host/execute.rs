@@ -157,6 +157,9 @@ async fn run_calls(world: &Arc<World>, host: &Arc<SimulatedHost>, calls: &[Call]
                 CallOutcome::Result(if resolves { "yes" } else { "no" }.to_owned())
             }
             Function::EtcdStop => etcd::stop(world, host).await,
+            Function::EtcdForget => {
+                steps::failed("unsupported", "the lab cannot restore another cluster's snapshot")
+            }
             Function::EtcdRestore => etcd::restore(world, host, call).await,
             Function::EtcdStart => etcd::start(world, host, call).await,
             Function::EtcdAside => etcd::archive_data(world, host, call).await,

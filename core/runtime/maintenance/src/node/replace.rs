@@ -5,15 +5,20 @@
 
 use honey_cluster_ops::node::{delete_orphaned_singletons, remove_node};
 use honey_config::Config;
+use honey_connections::clock::now_seconds;
 use honey_desired::spec::{HOST, HOST_FIREWALL, K3s, is_k3s};
 use honey_engine::RunKind;
 use honey_k8s_objects::{quorum::Members, volume};
-use honey_model::{Address, Diagnostic, Fault, MACHINE, State, codes, text::format_list};
+use honey_model::{
+    Address, Diagnostic, Fault, MACHINE, State, codes,
+    text::{format_age, format_list},
+};
 use honey_plan::{Action, Plan};
 use honey_ports::{etcd::EtcdStep, host::Step, store::Lock};
 use honey_workflows::{
     Env, FlowError, Session, Store,
     action::{
+        backup::{self, RestorePlan},
         plan::{Planned, plan_from},
         plan_options::PlanOptions,
         procedure,
@@ -40,7 +45,7 @@ pub struct Options {
     pub alive: bool,
     /// The user confirms that the machine is off.
     pub machine_is_off: bool,
-    /// Proceed even if volumes have data only on the machine's disk.
+    /// Give all volumes on the machine's disk new, empty ones, even if their data exists nowhere else.
     pub delete_volumes: bool,
 }
 
@@ -79,6 +84,8 @@ pub struct Preview {
     pub members: (usize, usize),
     /// The claims whose data is only on the node's disk, and is lost.
     pub lost_volumes: Vec<String>,
+    /// The volumes that are restored from their newest backup.
+    pub restores: Vec<RestorePlan>,
 }
 
 impl Preview {
@@ -113,6 +120,10 @@ impl Preview {
         if !self.lost_volumes.is_empty() {
             steps.push(format!("lose the data of these volumes: {}", format_list(&self.lost_volumes, 5)));
         }
+        steps.extend(self.restores.iter().map(|RestorePlan { volume, snapshot, .. }| {
+            let age = format_age(now_seconds() - snapshot.taken);
+            format!("restore {volume} from its backup, which is {age} old: later writes are lost")
+        }));
         steps
     }
 }
@@ -137,9 +148,11 @@ pub async fn prepare(
     let is_another_named = is_reassigned(env, store, instance, &node.server).await?;
     if store.backend.unfinished_run().await?.is_none() {
         keeps_quorum(&nodes, &node, options)?;
-        check_local_volumes(&nodes, &node, options).await?;
         check_replaceable(session, instance, &node.server, is_another_named).await?;
     }
+    let restores = plan_volumes(session, instance, &nodes, &node, options).await?;
+    let mut lost_volumes = local_claims(&nodes, &node).await?;
+    lost_volumes.retain(|claim| !restores.iter().any(|plan| plan.volume.has_name(claim)));
     Ok(Preview {
         node: node.server.name.clone(),
         machine_stays: is_machine_kept(&node.server),
@@ -147,7 +160,8 @@ pub async fn prepare(
         is_left_out: is_left_out(&env.config, instance, &node.server),
         is_server: node.server.is_server(),
         members: (all, others),
-        lost_volumes: local_claims(&nodes, &node).await?,
+        lost_volumes,
+        restores,
     })
 }
 
@@ -215,14 +229,23 @@ async fn local_claims(nodes: &Nodes, node: &Node) -> Result<Vec<String>, Fault> 
     Ok(here.filter_map(volume::claim).collect())
 }
 
-/// Fails if volumes have data only on the node's disk, unless `options.delete_volumes` is set.
-async fn check_local_volumes(nodes: &Nodes, node: &Node, options: Options) -> Result<(), FlowError> {
+/// Returns the restores of the node's volumes. Fails if data exists only on its disk, unless `options.delete_volumes` is
+/// set.
+async fn plan_volumes(
+    session: &Session,
+    instance: &str,
+    nodes: &Nodes,
+    node: &Node,
+    options: Options,
+) -> Result<Vec<RestorePlan>, FlowError> {
     if options.delete_volumes {
-        return Ok(());
+        return Ok(Vec::new());
     }
-    let claims = local_claims(nodes, node).await?;
+    let lost =
+        backup::plan_lost(session, instance, &local_claims(nodes, node).await?, node.is_ready()).await?;
+    let claims = lost.unprotected;
     if claims.is_empty() {
-        return Ok(());
+        return Ok(lost.restores);
     }
     let name = &node.server.name;
     let text =
@@ -293,12 +316,12 @@ async fn remove_locked(
     let is_another_named = is_reassigned(env, store, instance, &node.server).await?;
     if store.backend.unfinished_run().await?.is_none() {
         keeps_quorum(&nodes, &node, options)?;
-        check_local_volumes(&nodes, &node, options).await?;
         check_replaceable(session, instance, &node.server, is_another_named).await?;
     }
+    let restores = plan_volumes(session, instance, &nodes, &node, options).await?;
     let subject = NodeSubject { instance: instance.to_owned(), node: node.server.name.clone() };
     let mut work = NodeRun::open(session, lock, nodes, node, subject, RunKind::NodeReplace).await?;
-    match perform(&mut work, options, is_another_named).await {
+    match perform(&mut work, lock, options, &restores, is_another_named).await {
         Ok((fenced, is_another_named)) => {
             let removed = Removed {
                 node: work.subject.node.clone(),
@@ -328,7 +351,9 @@ async fn remove_locked(
 /// place.
 async fn perform(
     work: &mut NodeRun<'_>,
+    lock: &dyn Lock,
     options: Options,
+    restores: &[RestorePlan],
     is_another_named: bool,
 ) -> Result<(String, bool), Fault> {
     work.cordon().await?;
@@ -342,14 +367,9 @@ async fn perform(
         })
         .await?;
     let (cluster, context) = (nodes.cluster.as_ref(), &nodes.context);
-    let lost = procedure.step(NodeStep::FindClaims, async {
-        if options.delete_volumes {
-            claims::find(cluster, context, &node.object).await
-        } else {
-            Ok(json!([]))
-        }
-    });
-    let lost = lost.await?;
+    let restores = procedure.step(NodeStep::FindBackups, async { Ok(json!(restores)) }).await?;
+    let restores: Vec<RestorePlan> = serde_json::from_value(restores).unwrap_or_default();
+    let lost = procedure.step(NodeStep::FindClaims, claims::find(cluster, context, &node.object)).await?;
     let name = node.kubernetes_name.clone();
     // Journal this value before deleting the records from which it is derived.
     let is_another_named = procedure
@@ -368,9 +388,23 @@ async fn perform(
     if lost != json!([]) {
         let state = session.store.state().await?;
         let applied: Vec<&Value> = honey_desired::objects::recorded(&state, &instance).collect();
-        let recreate =
-            async { claims::recreate(cluster, context, &lost, &applied).await.map(|()| Value::Null) };
+        let recreate = async {
+            backup::scale_writers(session, &restores, false).await?;
+            claims::recreate(cluster, context, &lost, &applied).await.map(|()| Value::Null)
+        };
         procedure.step(NodeStep::RecreateClaims, recreate).await?;
+    }
+    if !restores.is_empty() {
+        if !options.delete_volumes {
+            let refill = async { backup::refill(session, lock, &restores).await.map(|()| Value::Null) };
+            let help = "`--delete-volumes` continues without the restore";
+            procedure
+                .step(NodeStep::RestoreVolumes, refill)
+                .await
+                .map_err(|fault| fault.append_help(help))?;
+        }
+        let start = async { backup::scale_writers(session, &restores, true).await.map(|()| Value::Null) };
+        procedure.step(NodeStep::StartWriters, start).await?;
     }
     procedure
         .step(NodeStep::ForgetMachine, async {

@@ -33,6 +33,12 @@ pub(super) enum NodeStep {
     FindClaims,
     #[serde(rename = "re-create claims")]
     RecreateClaims,
+    #[serde(rename = "find backups")]
+    FindBackups,
+    #[serde(rename = "restore volumes")]
+    RestoreVolumes,
+    #[serde(rename = "start writers")]
+    StartWriters,
 }
 
 impl ProcedureStep for NodeStep {
@@ -51,6 +57,9 @@ impl ProcedureStep for NodeStep {
             Self::ForgetMachine => "forget the machine's host key",
             Self::FindClaims => "find the claims of its volumes",
             Self::RecreateClaims => "re-create the claims of its volumes",
+            Self::FindBackups => "find the backups of its volumes",
+            Self::RestoreVolumes => "restore its volumes on another node",
+            Self::StartWriters => "start the writers of those volumes",
         };
         title.to_owned()
     }

@@ -137,6 +137,7 @@ impl RestoreRun<'_> {
         for server in &running {
             self.run_etcd_step(server, RestoreStep::Stop(&server.name), EtcdStep::Stop).await?;
         }
+        self.archive_identity(&chosen).await?;
         let snapshot = self.plan.snapshot.clone();
         self.run_etcd_step(&chosen, RestoreStep::Reset(&chosen.name), EtcdStep::Restore { snapshot }).await?;
         let held = self.hold_singletons(&chosen).await?;
@@ -150,6 +151,14 @@ impl RestoreRun<'_> {
         }
         let voters = self.check_voters(&chosen).await?;
         Ok(Restored { plan: self.plan.clone(), voters, held, returned })
+    }
+
+    async fn archive_identity(&mut self, server: &Server) -> Result<(), Fault> {
+        if self.plan.replaces_identity {
+            let step = RestoreStep::ArchiveIdentity(&server.name);
+            self.run_etcd_step(server, step, EtcdStep::ArchiveIdentity).await?;
+        }
+        Ok(())
     }
 
     /// Runs a journalled etcd step on `server`.

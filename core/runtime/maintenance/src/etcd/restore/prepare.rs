@@ -1,13 +1,17 @@
 //! Plans a restore: which snapshot on which server, and which machines rejoin or are abandoned. Changes nothing.
 
 use honey_model::{Diagnostic, codes};
+use honey_ports::etcd::SNAPSHOT_TOKENS;
 use honey_workflows::{
     Env, FlowError, Store,
     phase::servers::{Server, find_node, nodes},
 };
 use serde::{Deserialize, Serialize};
 
-use super::super::snapshot::{StoredSnapshot, collect_snapshots};
+use super::super::{
+    singletons::address,
+    snapshot::{StoredSnapshot, collect_snapshots},
+};
 
 /// Selects the newest snapshot on any server.
 const LATEST: &str = "latest";
@@ -25,6 +29,9 @@ pub struct RestorePlan {
     pub rejoin: Vec<String>,
     /// Servers and agents that are abandoned until they are replaced.
     pub without: Vec<String>,
+    /// Whether the snapshot has its own token, and so may be that of an earlier cluster with other certificates.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaces_identity: bool,
 }
 
 impl RestorePlan {
@@ -85,13 +92,17 @@ pub async fn prepare(
         let newest: Vec<String> =
             listed.snapshots.iter().take(3).map(|held| held.snapshot.name.clone()).collect();
         let help = match newest.is_empty() {
-            true => "no snapshots exist: see `honey etcd list`".to_owned(),
+            true => "the servers have none; `honey etcd list --backups` shows those in the bucket".to_owned(),
             false => format!("the newest are {}; run `honey etcd list` to see all", newest.join(", ")),
         };
         return Err(FlowError::rejected(Diagnostic::error(codes::NO_SUCH_SNAPSHOT, text).with_help(help)));
     };
     let server = found.server.clone();
+    let context = env.read_context(&address(instance, &server));
+    let host = env.own.connections.host(&context, &find_node(&all, &server, |_| None)?.target).await?;
+    let token = host.read(&context, &format!("{SNAPSHOT_TOKENS}/{}", found.snapshot.name), 4096).await?;
     let plan = RestorePlan {
+        replaces_identity: token.is_some(),
         instance: instance.to_owned(),
         snapshot: found.snapshot.name.clone(),
         rejoin: remaining.iter().map(|one| one.name.clone()).filter(|name| *name != server).collect(),

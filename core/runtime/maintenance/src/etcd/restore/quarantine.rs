@@ -8,7 +8,7 @@ use honey_ports::{etcd::EtcdStep, host::HostTarget};
 use honey_workflows::phase::servers::Server;
 use serde_json::json;
 
-use super::{READY_TIMEOUT, RestoreRun, step::RestoreStep};
+use super::{READY_TIMEOUT, RestoreRun, stale::node_password_secret, step::RestoreStep};
 use crate::etcd::singletons;
 
 impl RestoreRun<'_> {
@@ -29,6 +29,7 @@ impl RestoreRun<'_> {
             honey_config::schema::ApiAccess::Tunnel => servers().map(|one| one.target.clone()).collect(),
             honey_config::schema::ApiAccess::Direct => Vec::new(),
         };
+        let is_new_machine = self.plan.replaces_identity;
         let work = async {
             let host = session.env.own.connections.host(&context, &chosen.target).await?;
             let pulled = host.read(&context, kubeconfig::PATH, 64 * 1024).await?.ok_or_else(|| {
@@ -56,6 +57,10 @@ impl RestoreRun<'_> {
                 }
             })
             .await?;
+            if is_new_machine {
+                let node = chosen.read_facts(&session.env, &context).await?.k3s.node_name;
+                cluster.delete(&context, &node_password_secret(&node)).await?;
+            }
             singletons::hold(session, &context, cluster.as_ref(), &instance).await.map(|held| json!(held))
         };
         let held = self.procedure.step(RestoreStep::HoldSingletons, work).await?;

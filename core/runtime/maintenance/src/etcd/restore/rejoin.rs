@@ -12,6 +12,7 @@ use super::{RestoreRun, step::RestoreStep};
 impl RestoreRun<'_> {
     /// Rejoins `server` to the cluster through `chosen`, and waits until it is ready.
     pub(super) async fn rejoin(&mut self, chosen: &Server, server: &Server) -> Result<(), Fault> {
+        self.archive_identity(server).await?;
         if server.is_server() {
             let run = self.procedure.run().to_owned();
             self.run_etcd_step(server, RestoreStep::ArchiveData(&server.name), EtcdStep::ArchiveData { run })

@@ -59,7 +59,7 @@ async fn remove_nodes(api: Api<'_>, kept: &[&Server], abandoned: &[&Server]) -> 
 
 /// Returns the name of the Secret in which k3s stores the password that `node` first joined with. Without it, k3s
 /// accepts a new password.
-fn node_password_secret(node: &str) -> ObjectName {
+pub(super) fn node_password_secret(node: &str) -> ObjectName {
     ObjectName {
         api_version: "v1".to_owned(),
         kind: "Secret".to_owned(),

@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 pub(super) enum RestoreStep<'a> {
     Fence(&'a str),
     Stop(&'a str),
+    ArchiveIdentity(&'a str),
     Reset(&'a str),
     StartApi(&'a str),
     HoldSingletons,
@@ -23,6 +24,9 @@ impl Serialize for RestoreStep<'_> {
         match self {
             Self::Fence(server) => serializer.collect_str(&format_args!("fence {server}")),
             Self::Stop(server) => serializer.collect_str(&format_args!("stop {server}")),
+            Self::ArchiveIdentity(server) => {
+                serializer.collect_str(&format_args!("archive identity {server}"))
+            }
             Self::Reset(server) => serializer.collect_str(&format_args!("reset {server}")),
             Self::StartApi(server) => {
                 serializer.collect_str(&format_args!("start the API of {server} alone"))
@@ -44,6 +48,7 @@ impl ProcedureStep for RestoreStep<'_> {
         match self {
             Self::Fence(server) => format!("fence {server}"),
             Self::Stop(server) => format!("stop k3s on {server}"),
+            Self::ArchiveIdentity(server) => format!("move the old certificates of {server} aside"),
             Self::Reset(server) => format!("reset etcd on {server} to the snapshot"),
             Self::StartApi(server) => format!("start the API of {server} alone"),
             Self::HoldSingletons => "hold back singletons that must not run here".to_owned(),

@@ -1,10 +1,13 @@
 //! `honey backup`: takes, lists, verifies and restores the backups of volumes.
 
+pub mod etcd;
+mod lost;
 mod restore;
 
 use honey_backup::Task;
 pub use honey_backup::{Snapshot, Volume};
 use honey_model::{Diagnostic, State, codes, text::sanitise};
+pub use lost::{LostVolumes, plan_lost, refill, scale_writers};
 pub use restore::{RestorePlan, plan_restore, restore};
 
 use super::apply;

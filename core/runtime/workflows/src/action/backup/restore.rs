@@ -127,7 +127,12 @@ async fn run(session: &Session, lock: &dyn Lock, plan: &RestorePlan) -> Result<(
 }
 
 /// Starts the writers, or stops them and waits until they have ended.
-async fn scale(session: &Session, state: &State, plan: &RestorePlan, starts: bool) -> Result<Value, Fault> {
+pub(super) async fn scale(
+    session: &Session,
+    state: &State,
+    plan: &RestorePlan,
+    starts: bool,
+) -> Result<Value, Fault> {
     let cluster = session.env.cluster(&plan.instance).await?;
     let (cluster, epoch) = (cluster.as_ref(), state.active.epoch());
     let context = session.env.read_context(&kubeconfig_address(&plan.instance));

@@ -1,6 +1,6 @@
-//! The age of each volume's last good backup, which its `CronJob` records.
+//! The age of the last good backup of each volume and of etcd, which their `CronJob`s record.
 
-use honey_backup::Volume;
+use honey_backup::{Volume, etcd};
 use honey_connections::clock::now_seconds;
 use honey_desired::kubeconfig_address;
 use honey_model::{CheckResult, Fault, State, codes, text::format_age};
@@ -9,18 +9,22 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::moved_volumes;
-use crate::Env;
+use crate::{Env, objects::recorded};
 
 /// The time that a backup may take, in addition to two periods.
 const GRACE_SECONDS: i64 = 600;
 
-fn schedule(volume: &Volume) -> ObjectName {
+fn cron_job(namespace: &str, name: &str) -> ObjectName {
     ObjectName {
         api_version: "batch/v1".to_owned(),
         kind: "CronJob".to_owned(),
-        namespace: Some(volume.namespace.clone()),
-        name: volume.schedule_name(),
+        namespace: Some(namespace.to_owned()),
+        name: name.to_owned(),
     }
+}
+
+fn schedule(volume: &Volume) -> ObjectName {
+    cron_job(&volume.namespace, &volume.schedule_name())
 }
 
 /// Records a backup that the schedule did not start.
@@ -31,25 +35,29 @@ pub(crate) async fn record(env: &Env, instance: &str, volume: &Volume) -> Result
     env.cluster(instance).await?.patch_status(&context, &schedule(volume), &patch).await
 }
 
-/// Returns a check for each volume of the active `instance`, which fails if its backup is overdue.
+/// Returns a check for etcd and each volume of the active `instance`, which fails if its backup is overdue.
 pub(crate) async fn checks(env: &Env, state: &State, instance: &str) -> Vec<CheckResult> {
     let Some((_, period)) = env.config.backup.as_ref().and_then(honey_config::schema::Backup::period) else {
         return Vec::new();
     };
     let context = env.read_context(&kubeconfig_address(instance));
-    let check = async |volume: Volume| {
-        let subject = format!("backup of {volume}");
-        match async { env.cluster(instance).await?.get(&context, &schedule(&volume)).await }.await {
-            Ok(live) => {
-                let found = evaluate(&live.unwrap_or_default(), now_seconds(), period);
-                CheckResult::from_result(subject, codes::BACKUP_OVERDUE, found)
-            }
-            Err(fault) => {
-                CheckResult::from_result(subject, codes::CHECK_NOT_PERFORMED, Err(fault.to_string()))
-            }
+    let check = async |(subject, schedule, period): (String, ObjectName, i64)| match async {
+        env.cluster(instance).await?.get(&context, &schedule).await
+    }
+    .await
+    {
+        Ok(live) => {
+            let found = evaluate(&live.unwrap_or_default(), now_seconds(), period);
+            CheckResult::from_result(subject, codes::BACKUP_OVERDUE, found)
         }
+        Err(fault) => CheckResult::from_result(subject, codes::CHECK_NOT_PERFORMED, Err(fault.to_string())),
     };
-    futures::future::join_all(moved_volumes(state, instance).into_iter().map(check)).await
+    let volumes = moved_volumes(state, instance);
+    let volumes = volumes.iter().map(|volume| (format!("backup of {volume}"), schedule(volume), period));
+    let etcd = recorded(state, instance)
+        .any(etcd::is_schedule)
+        .then(|| ("backup of etcd".to_owned(), cron_job(etcd::NAMESPACE, etcd::SCHEDULE), etcd::PERIOD));
+    futures::future::join_all(volumes.chain(etcd).map(check)).await
 }
 
 fn evaluate(schedule: &Value, now: i64, period: i64) -> Result<String, String> {
@@ -61,7 +69,7 @@ fn evaluate(schedule: &Value, now: i64, period: i64) -> Result<String, String> {
         (None, None) => return Err("its CronJob does not exist; run `honey apply`".to_owned()),
     };
     match age > 2 * period + GRACE_SECONDS {
-        true => Err(format!("overdue: {text}; `honey backup now` takes one or shows why it fails")),
+        true => Err(format!("overdue: {text}; `honey backup now` or `honey etcd snapshot` shows why")),
         false => Ok(text),
     }
 }

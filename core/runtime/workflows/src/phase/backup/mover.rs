@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use honey_backup::{Destination, Mover, Snapshot, Task, Volume};
+use honey_backup::{Destination, Mover, Snapshot, Task, Volume, etcd};
 use honey_cluster_ops::recorded::name_of;
+use honey_config::schema::Backup;
 use honey_desired::kubeconfig_address;
 use honey_model::{Fault, FaultClass, State, codes};
 use honey_ports::{
@@ -13,7 +14,7 @@ use honey_ports::{
     cluster::{Cluster, ObjectName},
     store::Lock,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{age, moved_volumes};
 use crate::{Env, objects::recorded};
@@ -22,6 +23,8 @@ use crate::{Env, objects::recorded};
 const TIMEOUT: Duration = Duration::from_hours(12);
 /// The timeout of a Job that only reads the list of snapshots.
 const LIST_TIMEOUT: Duration = Duration::from_mins(3);
+/// The timeout of a Job that copies an etcd snapshot.
+const ETCD_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// The volumes of one instance.
 #[derive(Clone, Copy)]
@@ -34,7 +37,7 @@ pub(crate) struct Movers<'a> {
 }
 
 impl<'a> Movers<'a> {
-    /// Creates movers that only list snapshots.
+    /// Creates movers that do not touch a volume.
     pub(crate) fn read_only(env: &'a Env, state: &'a State, instance: &'a str) -> Self {
         Self { env, state, instance, lock: None, timeout: LIST_TIMEOUT }
     }
@@ -81,7 +84,8 @@ impl<'a> Movers<'a> {
     /// Runs a task that takes a snapshot, and returns it.
     pub(crate) async fn save(&self, volume: &'a Volume, task: Task<'_>) -> Result<Snapshot, Fault> {
         let saved = self.run(volume, task).await?.pop();
-        let saved = saved.ok_or_else(|| self.failed(volume, task, "its Job reported no snapshot"))?;
+        let saved =
+            saved.ok_or_else(|| self.failed(&describe(volume, task), "its Job reported no snapshot"))?;
         if saved.has("complete") {
             age::record(self.env, self.instance, volume).await?;
         }
@@ -112,19 +116,39 @@ impl<'a> Movers<'a> {
         self.save(volume, Task::Restore(snapshot, to)).await.map(drop)
     }
 
-    /// Runs a Job, replacing one that an earlier run left, and returns the snapshots that it reports. Deletes the Job
-    /// afterwards, also after a failure or cancellation.
+    /// Runs a Job on `volume`, and returns the snapshots that it reports.
     ///
     /// # Errors
     /// HNY0885, with the end of its log, if the Job fails or times out. HNY0705 if the lock is lost.
     pub(crate) async fn run(&self, volume: &'a Volume, task: Task<'_>) -> Result<Vec<Snapshot>, Fault> {
+        let what = describe(volume, task);
         let job = self.mover(volume).job(task, self.timeout.as_secs());
-        let job = job.map_err(|why| self.failed(volume, task, &why))?;
+        self.run_job(&job.map_err(|why| self.failed(&what, &why))?, &what).await
+    }
+
+    /// Like [`Self::run`], for etcd snapshots.
+    pub(crate) async fn run_for_etcd(
+        &self,
+        backup: &Backup,
+        task: etcd::Task<'_>,
+    ) -> Result<Vec<Snapshot>, Fault> {
+        let (what, timeout) = match task {
+            etcd::Task::Upload(_) => ("upload the etcd snapshot", ETCD_TIMEOUT),
+            etcd::Task::List => ("list the bucket's etcd snapshots", LIST_TIMEOUT),
+            etcd::Task::Download(..) => ("download the etcd snapshot", ETCD_TIMEOUT),
+        };
+        let job = etcd::job(backup, self.instance, task, timeout.as_secs());
+        self.with_timeout(timeout).run_job(&job, what).await
+    }
+
+    /// Runs a suspended Job, replacing one that an earlier run left. Deletes it afterwards, also after a failure or
+    /// cancellation.
+    async fn run_job(&self, job: &Value, what: &str) -> Result<Vec<Snapshot>, Fault> {
         let (cluster, context, name) =
-            (self.env.cluster(self.instance).await?, self.context(), name_of(&job)?);
+            (self.env.cluster(self.instance).await?, self.context(), name_of(job)?);
         self.check_lock().await?;
         cluster.delete(&context, &name).await?;
-        let uid = cluster.apply(&context, &job, true).await?["metadata"]["uid"].clone();
+        let uid = cluster.apply(&context, job, true).await?["metadata"]["uid"].clone();
         // The Job exists before the lock is checked, and only that very Job is resumed. A process that takes over the
         // lock therefore finds and replaces it, however long this one is frozen.
         self.check_lock().await?;
@@ -135,7 +159,7 @@ impl<'a> Movers<'a> {
         let deleted = cluster.delete(&CallContext { cancel: Cancel::default(), ..context }, &name).await;
         match result {
             Err(fault) if [codes::OBJECT_FAILED, codes::OBJECT_NOT_READY].contains(&fault.code) => {
-                Err(self.failed(volume, task, &fault.message))
+                Err(self.failed(what, &fault.message))
             }
             other => other.and_then(|snapshots| deleted.map(|()| snapshots)),
         }
@@ -145,7 +169,7 @@ impl<'a> Movers<'a> {
         &self,
         cluster: &dyn Cluster,
         job: &ObjectName,
-        uid: &serde_json::Value,
+        uid: &Value,
     ) -> Result<Vec<Snapshot>, Fault> {
         let context = self.context();
         cluster.wait_ready(&context, job, self.timeout).await?;
@@ -165,17 +189,21 @@ impl<'a> Movers<'a> {
         }
     }
 
-    fn failed(&self, volume: &Volume, task: Task<'_>, why: &str) -> Fault {
-        let verb = match task {
-            Task::Backup | Task::PreCopy | Task::FinalCopy => "back up",
-            Task::Restore(..) => "restore",
-            Task::List(_) => "list the backups of",
-            Task::Verify => "verify the backups of",
-        };
-        let text = format!("cannot {verb} {volume} on `{}`: {why}", self.instance);
+    fn failed(&self, what: &str, why: &str) -> Fault {
+        let text = format!("cannot {what} on `{}`: {why}", self.instance);
         Fault::new(FaultClass::Conflict, codes::BACKUP_FAILED, text)
             .with_help("check the bucket, the keys under [backup] and the node's free disk space")
     }
+}
+
+fn describe(volume: &Volume, task: Task<'_>) -> String {
+    let verb = match task {
+        Task::Backup | Task::PreCopy | Task::FinalCopy => "back up",
+        Task::Restore(..) => "restore",
+        Task::List(_) => "list the backups of",
+        Task::Verify => "verify the backups of",
+    };
+    format!("{verb} {volume}")
 }
 
 /// Returns the error for a volume that has no complete backup.
