@@ -1,6 +1,7 @@
 //! Misbehaving plugins: each causes an error that names the plugin, and the host keeps running.
 
 mod http;
+mod promises;
 mod support;
 
 use std::sync::Arc;

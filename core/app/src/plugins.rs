@@ -49,7 +49,7 @@ pub fn required_plugins(config: &Config, instance: Option<&str>) -> BTreeSet<Str
 /// directory.
 ///
 /// # Errors
-/// HNY0486 if no file is configured and no plugin with that ID is built in.
+/// HNY0486 if no file is configured and no plugin with that ID is built in; HNY0487 if the lock file lacks it.
 pub fn specification(
     config: &Config,
     lock: &LockFile,
@@ -73,6 +73,12 @@ pub fn specification(
         }
         Some(path) => PluginSource::Path(resolve_path(base, path)),
     };
+    if lock.excludes(id, matches!(source, PluginSource::Bytes(_))) {
+        let text = format!("plugin `{id}` is not in {LOCK_FILE}");
+        return Err(Diagnostic::error(codes::PLUGIN_DIFFERS_FROM_LOCK, text)
+            .with_help("run `honey plugin lock` to review its permissions and add it")
+            .at(format!("plugins.{id}")));
+    }
     let settings = Value::Object(entry.settings.into_iter().collect());
     let grant = Grant {
         egress: entry.egress,

@@ -412,6 +412,7 @@ fn plugins_are_listed_and_inspected() {
         egress: vec!["https://api.hetzner.cloud".into()],
         secrets: vec![("token".into(), "hcloud-token".into())],
         about_secrets: vec![("token".into(), "API token, read and write".into())],
+        permissions: vec!["put the secret token into `Authorization: Bearer {}`".into()],
         limits: vec!["memory 64 MiB".into()],
         problem: None,
     };

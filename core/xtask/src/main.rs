@@ -11,6 +11,7 @@ mod crash;
 mod cross;
 mod demo;
 mod dist;
+mod hostile;
 mod image;
 mod model;
 mod plugins;
@@ -57,6 +58,8 @@ enum Task {
     Crash(crash::Arguments),
     /// Model-check the handoff of the active role.
     Model(model::Arguments),
+    /// Check that misbehaving plugins can neither misplace a secret nor write while planning.
+    Hostile(hostile::Arguments),
     /// Manage test hosts.
     Boxes(boxes::Arguments),
     /// Run the external regression cases against the built honey.
@@ -79,6 +82,7 @@ fn main() -> ExitCode {
         Task::Contract(arguments) => contract::run(&arguments),
         Task::Crash(arguments) => crash::run(&arguments),
         Task::Model(arguments) => model::run(&arguments),
+        Task::Hostile(arguments) => hostile::run(&arguments),
         Task::Boxes(arguments) => boxes::run(&arguments),
         Task::Cases(arguments) => cases::run(&arguments),
         Task::Tidy => tidy::run_command(),

@@ -44,6 +44,27 @@ fn plugin_that_differs_from_the_lock_file_is_rejected() {
 }
 
 #[test]
+fn wider_permission_or_unlisted_plugin_needs_confirmation() {
+    let scene = Scene::start();
+    scene.honey(&["plugin", "lock"]).success();
+    let locked = scene.read("honey.lock");
+    assert!(locked.contains("put the secret token into `Authorization: Bearer {}`"), "{locked}");
+    assert!(!locked.contains("UNRESTRICTED"), "{locked}");
+
+    use_plugin_file(&scene, &patched_plugin(b"Authorization: Bearer {}", b"X-Server-Name: Bearer {}"));
+    let asked = scene.honey(&["plugin", "lock"]).exits_with(2).output();
+    assert!(
+        asked.contains("+ hetzner: put the secret token into `X-Server-Name") && !asked.contains("connect")
+    );
+    assert_eq!(scene.read("honey.lock"), locked);
+    scene.honey(&["plugin", "lock", "--yes"]).success();
+
+    scene.write("honey.lock", locked.replace("[plugins.hetzner]", "[plugins.other]"));
+    let rejected = scene.honey(&["plan"]).exits_with(2).output();
+    assert!(rejected.contains("plugin `hetzner` is not in honey.lock"), "{rejected}");
+}
+
+#[test]
 fn incompatible_or_invalid_plugin_file_is_rejected() {
     let scene = Scene::start();
     let cases: [(&str, Vec<u8>); 4] = [

@@ -17,10 +17,10 @@ use serde_json::{Value, json};
 use super::support::{CANARY, World, artifact, manifest};
 
 /// Requests that reached the server.
-type Calls = Arc<Mutex<Vec<(String, HeaderMap, Bytes)>>>;
+pub(super) type Calls = Arc<Mutex<Vec<(String, HeaderMap, Bytes)>>>;
 
 /// Starts a server whose response depends on the path.
-async fn server() -> (String, Calls) {
+pub(super) async fn server() -> (String, Calls) {
     let received = Calls::default();
     let failures = Arc::new(AtomicUsize::new(0));
     let handler = move |State(received): State<Calls>,

@@ -35,7 +35,7 @@ pub(crate) fn cron_job(backup: &Backup, instance: &str, keep: &str) -> Value {
     let template = template(&backup.image, "upload-etcd", &[("HOST", instance), ("KEEP", keep)]);
     json!({
         "apiVersion": "batch/v1", "kind": "CronJob",
-        "metadata": { "name": SCHEDULE, "namespace": NAMESPACE },
+        "metadata": { "name": SCHEDULE, "namespace": NAMESPACE, "annotations": { "honey.dev/singleton": "false" } },
         "spec": {
             // Every server takes a snapshot at the full hour.
             "schedule": "15 */12 * * *", "concurrencyPolicy": "Forbid", "successfulJobsHistoryLimit": 1,

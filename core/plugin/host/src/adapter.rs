@@ -13,6 +13,7 @@ use crate::{
     convert, desired,
     error::{PluginError, Problem},
     plugin::Plugin,
+    purpose::Purpose,
     session::{Session, pure_context},
 };
 
@@ -59,7 +60,7 @@ impl Plugin {
         let schema = self.kind(kind)?;
         let context = pure_context(&self.core, self.core.services.progress.clone());
         let deadline = self.deadline(&context);
-        let mut session = Session::open(self, &context, deadline).await?;
+        let mut session = Session::open(self, &context, Purpose::Validate, deadline).await?;
         let guest = session.load(&self.lifecycle)?;
         let mut all = Vec::with_capacity(desired.len());
         for value in desired {
@@ -82,7 +83,7 @@ impl Plugin {
 
     async fn read_object(&self, context: &CallContext, target: &Target<'_>) -> Result<Applied, Fault> {
         let deadline = self.deadline(context);
-        let mut session = Session::open(self, context, deadline).await?;
+        let mut session = Session::open(self, context, Purpose::Read, deadline).await?;
         let guest = session.load(&self.lifecycle)?;
         let operation = session.operation()?;
         let desired = target.desired.map(|value| desired::without_unknown(value).to_string());
@@ -99,7 +100,7 @@ impl Plugin {
         deadline: Instant,
         request: &lifecycle::ApplyRequest,
     ) -> Result<(lifecycle::Outcome, Option<String>), Fault> {
-        let mut session = Session::open(self, context, deadline).await?;
+        let mut session = Session::open(self, context, Purpose::Write, deadline).await?;
         let guest = session.load(&self.lifecycle)?;
         let operation = session.operation()?;
         let outcome = timeout_at(deadline, guest.call_apply(&mut session.store, operation, request)).await;
@@ -191,7 +192,7 @@ impl Driver for Plugin {
         self.kind(kind)?;
         let context = pure_context(&self.core, self.core.services.progress.clone());
         let deadline = self.deadline(&context);
-        let mut session = Session::open(self, &context, deadline).await?;
+        let mut session = Session::open(self, &context, Purpose::Validate, deadline).await?;
         let guest = session.load(&self.lifecycle)?;
         let given = attributes.to_string();
         let outcome = timeout_at(deadline, guest.call_upgrade(&mut session.store, kind, from, &given)).await;

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use wasmtime::component::ResourceTable;
 use wasmtime_wasi::{WasiCtx, WasiCtxBuilder, WasiCtxView, WasiView};
 
-use crate::{guest_cache::PendingKeys, limits::Limiter, shared::Core, wasi_usage};
+use crate::{guest_cache::PendingKeys, limits::Limiter, purpose::Purpose, shared::Core, wasi_usage};
 
 const LOG_LINES: u32 = 200;
 
@@ -15,6 +15,7 @@ const LOG_LINES: u32 = 200;
 pub(crate) struct CallState {
     pub(crate) plugin: Arc<Core>,
     pub(crate) context: CallContext,
+    pub(crate) purpose: Purpose,
     pub(crate) deadline: Instant,
     pub(crate) limits: Limiter,
     pub(crate) table: ResourceTable,
@@ -27,9 +28,10 @@ pub(crate) struct CallState {
 }
 
 impl CallState {
-    pub(crate) fn new(plugin: Arc<Core>, context: CallContext, deadline: Instant) -> Self {
+    pub(crate) fn new(plugin: Arc<Core>, context: CallContext, purpose: Purpose, deadline: Instant) -> Self {
         Self {
             context,
+            purpose: purpose.enforced_for(&plugin.manifest),
             deadline,
             limits: Limiter::new(plugin.permissions.memory_mib),
             table: ResourceTable::new(),

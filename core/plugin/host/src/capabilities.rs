@@ -20,6 +20,7 @@ use crate::{
     convert,
     error::Problem,
     plugin::{OptionalExports, Plugin},
+    purpose::Purpose,
     session::Session,
 };
 
@@ -94,12 +95,12 @@ impl OptionalExports {
 
 /// Opens a session, calls an optional interface and returns the guest's result.
 macro_rules! ask {
-    ($plugin:expr, $context:expr, $field:ident, $name:literal, |$guest:ident, $store:ident, $operation:ident| $call:expr) => {{
+    ($plugin:expr, $context:expr, $purpose:ident, $field:ident, $name:literal, |$guest:ident, $store:ident, $operation:ident| $call:expr) => {{
         let Some(indices) = &$plugin.optional_exports.$field else {
             return Err($plugin.unsupported($name).into());
         };
         let deadline = $plugin.deadline($context);
-        let mut session = Session::open($plugin, $context, deadline).await?;
+        let mut session = Session::open($plugin, $context, Purpose::$purpose, deadline).await?;
         let $guest = session.load(indices)?;
         let $operation = session.operation()?;
         let $store = &mut session.store;
@@ -171,7 +172,7 @@ impl RecordSwapper for Plugin {
         zone: &str,
         requested: &[(String, String)],
     ) -> Result<Vec<RecordSet>, Fault> {
-        let result = ask!(self, context, record_swap, "record-swap", |guest, store, operation| guest
+        let result = ask!(self, context, Read, record_swap, "record-swap", |guest, store, operation| guest
             .call_current(store, operation, zone, requested));
         let sets: Vec<RecordSet> = self.convert_result(result)?.into_iter().map(record_set).collect();
         if sets.len() != requested.len() {
@@ -196,7 +197,7 @@ impl RecordSwapper for Plugin {
                 set: swap.set.clone(),
             })
             .collect();
-        let result = ask!(self, context, record_swap, "record-swap", |guest, store, operation| guest
+        let result = ask!(self, context, Write, record_swap, "record-swap", |guest, store, operation| guest
             .call_swap(store, operation, zone, &given));
         match result {
             Ok(sets) => Ok(sets.into_iter().map(record_set).collect()),
@@ -215,7 +216,7 @@ impl Capabilities for Plugin {
     }
 
     async fn edge_ranges(&self, context: &CallContext) -> Result<EdgeRanges, Fault> {
-        let result = ask!(self, context, edge_ranges, "edge-ranges", |guest, store, operation| guest
+        let result = ask!(self, context, Read, edge_ranges, "edge-ranges", |guest, store, operation| guest
             .call_edge_ranges(store, operation));
         let ranges = self.convert_result(result)?;
         let escape_all = |all: Vec<String>| all.iter().map(|one| sanitise(one, 64)).collect();
@@ -223,8 +224,9 @@ impl Capabilities for Plugin {
     }
 
     async fn resolve_image(&self, context: &CallContext, reference: &str) -> Result<ResolvedImage, Fault> {
-        let result = ask!(self, context, image_resolver, "image-resolver", |guest, store, operation| guest
-            .call_resolve(store, operation, reference));
+        let result =
+            ask!(self, context, Read, image_resolver, "image-resolver", |guest, store, operation| guest
+                .call_resolve(store, operation, reference));
         let resolved = self.convert_result(result)?;
         let hex = resolved.digest.strip_prefix("sha256:").unwrap_or_default();
         if hex.len() != 64 || !hex.chars().all(|c| matches!(c, '0'..='9' | 'a'..='f')) {
@@ -248,15 +250,16 @@ impl Capabilities for Plugin {
         repository: &str,
         digests: &[String],
     ) -> Result<Vec<String>, Fault> {
-        let result = ask!(self, context, image_keeper, "image-keeper", |guest, store, operation| guest
-            .call_keep(store, operation, repository, digests));
+        let result =
+            ask!(self, context, Write, image_keeper, "image-keeper", |guest, store, operation| guest
+                .call_keep(store, operation, repository, digests));
         let mut missing = self.convert_result(result)?;
         missing.retain(|digest| digests.contains(digest));
         Ok(missing)
     }
 
     async fn artifact(&self, context: &CallContext, reference: &str) -> Result<Vec<u8>, Fault> {
-        let result = ask!(self, context, artifacts, "artifacts", |guest, store, operation| guest
+        let result = ask!(self, context, Read, artifacts, "artifacts", |guest, store, operation| guest
             .call_manifest(store, operation, reference));
         self.convert_result(result)
     }
@@ -267,7 +270,7 @@ impl Capabilities for Plugin {
         reference: &str,
         digest: &str,
     ) -> Result<Vec<u8>, Fault> {
-        let result = ask!(self, context, artifacts, "artifacts", |guest, store, operation| guest
+        let result = ask!(self, context, Read, artifacts, "artifacts", |guest, store, operation| guest
             .call_blob(store, operation, reference, digest));
         self.convert_result(result)
     }
@@ -279,7 +282,7 @@ impl Capabilities for Plugin {
         desired: &Value,
     ) -> Result<Option<Price>, Fault> {
         let given = desired.to_string();
-        let result = ask!(self, context, prices, "prices", |guest, store, operation| guest
+        let result = ask!(self, context, Read, prices, "prices", |guest, store, operation| guest
             .call_price(store, operation, kind, &given));
         Ok(self.convert_result(result)?.map(|cost| Price {
             amount_micros: cost.amount_micros,
@@ -290,45 +293,45 @@ impl Capabilities for Plugin {
     }
 
     async fn sizes(&self, context: &CallContext) -> Result<Option<Vec<Size>>, Fault> {
-        let result =
-            ask!(self, context, sizes, "sizes", |guest, store, operation| guest.call_sizes(store, operation));
+        let result = ask!(self, context, Read, sizes, "sizes", |guest, store, operation| guest
+            .call_sizes(store, operation));
         Ok(Some(self.convert_result(result)?.into_iter().take(MAX_SIZES).map(size).collect()))
     }
 
     async fn power(&self, context: &CallContext, id: &str) -> Result<PowerState, Fault> {
-        let result = ask!(self, context, power, "power", |guest, store, operation| guest
+        let result = ask!(self, context, Read, power, "power", |guest, store, operation| guest
             .call_get(store, operation, id));
         self.convert_result(result).map(power_state)
     }
 
     async fn set_power(&self, context: &CallContext, id: &str, on: bool) -> Result<PowerState, Fault> {
-        let result = ask!(self, context, power, "power", |guest, store, operation| guest
+        let result = ask!(self, context, Write, power, "power", |guest, store, operation| guest
             .call_set(store, operation, id, on));
         self.convert_result(result).map(power_state)
     }
 
     async fn reboot(&self, context: &CallContext, id: &str) -> Result<(), Fault> {
-        let result = ask!(self, context, power, "power", |guest, store, operation| guest
+        let result = ask!(self, context, Write, power, "power", |guest, store, operation| guest
             .call_reboot(store, operation, id));
         self.convert_result(result)
     }
 
     async fn reinstall(&self, context: &CallContext, id: &str, options: &Value) -> Result<(), Fault> {
         let given = options.to_string();
-        let result = ask!(self, context, reinstall, "reinstall", |guest, store, operation| guest
+        let result = ask!(self, context, Write, reinstall, "reinstall", |guest, store, operation| guest
             .call_reinstall(store, operation, id, &given));
         self.convert_result(result)
     }
 
     async fn start_login(&self, context: &CallContext) -> Result<LoginStarted, Fault> {
-        let result =
-            ask!(self, context, login, "login", |guest, store, operation| guest.call_start(store, operation));
+        let result = ask!(self, context, Write, login, "login", |guest, store, operation| guest
+            .call_start(store, operation));
         let started = self.convert_result(result)?;
         Ok(LoginStarted { url: sanitise(&started.url, 2000), note: sanitise(&started.note, 1000) })
     }
 
     async fn login_finished(&self, context: &CallContext) -> Result<bool, Fault> {
-        let result = ask!(self, context, login, "login", |guest, store, operation| guest
+        let result = ask!(self, context, Write, login, "login", |guest, store, operation| guest
             .call_finished(store, operation));
         self.convert_result(result)
     }

@@ -26,6 +26,7 @@ mod lock;
 mod metadata;
 mod operation;
 mod plugin;
+mod purpose;
 mod session;
 mod settings;
 mod shared;

@@ -1,11 +1,15 @@
-//! honey.lock, which pins each plugin's artifact by digest.
+//! honey.lock, which pins each plugin's artifact by digest and lists its permissions.
 
 use std::{collections::BTreeMap, path::Path};
 
 use honey_model::Digest;
+use honey_plugin_pack::Manifest;
 use serde::{Deserialize, Serialize};
 
 use crate::{Plugin, PluginError, error::Problem};
+
+/// The format that honey writes. Version 1 has no `permissions`.
+const VERSION: u32 = 2;
 
 /// The pinned plugins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,11 +34,14 @@ pub struct LockedPlugin {
     pub interface: String,
     /// The digest of the permissions that its manifest requests, which reveals an update that requests more.
     pub asks: Digest,
+    /// The permissions that the operator approved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub permissions: Option<Vec<String>>,
 }
 
 impl Default for LockFile {
     fn default() -> Self {
-        Self { version: 1, plugins: BTreeMap::new() }
+        Self { version: VERSION, plugins: BTreeMap::new() }
     }
 }
 
@@ -53,8 +60,15 @@ impl LockFile {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let lock: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
-        if lock.version == 1 { Ok(lock) } else { Err(format!("unsupported format version {}", lock.version)) }
+        #[derive(Deserialize)]
+        struct Header {
+            version: u32,
+        }
+        let describe = |error: toml::de::Error| error.to_string().trim_end().to_owned();
+        match toml::from_str::<Header>(text).map_err(describe)?.version {
+            1..=VERSION => toml::from_str(text).map_err(describe),
+            other => Err(format!("unsupported format version {other}")),
+        }
     }
 
     /// Writes the lock file atomically.
@@ -63,7 +77,8 @@ impl LockFile {
     /// HNY0419 if it cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), PluginError> {
         let lock_error = |why: String| Problem::Lock(format!("{}: {why}", path.display())).for_plugin("*");
-        let text = toml::to_string(self).map_err(|error| lock_error(error.to_string()))?;
+        let text = toml::to_string_pretty(&Self { version: VERSION, ..self.clone() })
+            .map_err(|error| lock_error(error.to_string()))?;
         let text = format!("# Written by `honey plugin lock`. Keep it under version control.\n{text}");
         honey_files::replace(path, 0o644, text.as_bytes()).map_err(|error| lock_error(error.to_string()))
     }
@@ -73,22 +88,50 @@ impl LockFile {
         self.plugins.get(id).map(|locked| &locked.digest)
     }
 
-    /// Pins a loaded plugin and returns whether its entry changed.
+    /// Returns whether a plugin must not run because other plugins are pinned and it is not. Version 1 was written
+    /// before this rule, so there it spares the built-in plugins.
+    pub fn excludes(&self, id: &str, is_builtin: bool) -> bool {
+        let is_spared = self.plugins.is_empty() || (self.version == 1 && is_builtin);
+        !is_spared && !self.plugins.contains_key(id)
+    }
+
+    /// Returns the permissions that `plugin` requests beyond those of its entry.
+    pub fn new_permissions(&self, plugin: &Plugin) -> Vec<String> {
+        let mut requested = plugin.manifest().permissions();
+        match self.plugins.get(plugin.id()) {
+            Some(LockedPlugin { permissions: Some(approved), .. }) => {
+                requested.retain(|one| !approved.contains(one));
+            }
+            Some(locked) if locked.asks == asks(plugin.manifest()) => requested.clear(),
+            _ => {}
+        }
+        requested
+    }
+
+    /// Pins a loaded plugin and returns whether it was pinned differently or not at all.
     pub fn pin(&mut self, plugin: &Plugin) -> bool {
         let manifest = plugin.manifest();
-        let asks = serde_json::json!({
-            "egress": manifest.egress, "secrets": manifest.secrets, "captures": manifest.captures,
-            "ssh": manifest.ssh_facts, "limits": manifest.limits,
-        });
         let locked = LockedPlugin {
             version: manifest.version.clone(),
             digest: plugin.digest().clone(),
             interface: manifest.interface.clone(),
-            asks: Digest::from_json(&asks),
+            asks: asks(manifest),
+            permissions: Some(manifest.permissions()),
         };
         let earlier = self.plugins.insert(plugin.id().to_owned(), locked.clone());
-        earlier != Some(locked)
+        let complete = |one: LockedPlugin| LockedPlugin {
+            permissions: one.permissions.or(locked.permissions.clone()),
+            ..one
+        };
+        earlier.map(complete).as_ref() != Some(&locked)
     }
+}
+
+fn asks(manifest: &Manifest) -> Digest {
+    Digest::from_json(&serde_json::json!({
+        "egress": manifest.egress, "secrets": manifest.secrets, "captures": manifest.captures,
+        "ssh": manifest.ssh_facts, "limits": manifest.limits,
+    }))
 }
 
 #[cfg(test)]
@@ -108,6 +151,7 @@ mod tests {
             digest: digest.clone(),
             interface: "0.1".to_owned(),
             asks: digest.clone(),
+            permissions: Some(vec!["read host facts over ssh".to_owned()]),
         };
         lock.plugins.insert("neon".to_owned(), plugin);
         lock.write(&path).unwrap();
@@ -116,13 +160,25 @@ mod tests {
     }
 
     #[test]
+    fn lock_files_of_all_versions_open_and_exclude_unlisted_plugins() {
+        for (text, excludes_builtin) in [
+            (include_str!("../../../../tests/earlier/plugin-locks/1.toml"), false),
+            (include_str!("../../../../tests/earlier/plugin-locks/2.toml"), true),
+        ] {
+            let lock = LockFile::parse(text).unwrap();
+            assert!(!lock.excludes("generic-ssh", false) && lock.excludes("other", false));
+            assert_eq!(lock.excludes("neon", true), excludes_builtin);
+        }
+    }
+
+    #[test]
     fn invalid_lock_file_is_rejected_with_its_path() {
-        for bad in ["version = 2", "version = 1\nextra = 1", "plugins = {}", "="] {
+        for bad in ["version = 3", "version = 1\nextra = 1", "plugins = {}", "="] {
             assert!(LockFile::parse(bad).is_err(), "{bad}");
         }
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("honey.lock");
-        std::fs::write(&path, "version = 2").unwrap();
+        std::fs::write(&path, "version = 3").unwrap();
         let error = LockFile::read(&path).unwrap_err();
         assert!(error.to_string().contains("honey.lock"), "{error}");
     }

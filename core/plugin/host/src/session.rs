@@ -21,6 +21,7 @@ use crate::{
     limits::{OutOfCpu, count_ticks},
     operation::Operation,
     plugin::Plugin,
+    purpose::Purpose,
     shared::Core,
 };
 
@@ -50,12 +51,13 @@ impl<'p> Session<'p> {
     pub(crate) async fn open(
         plugin: &'p Plugin,
         context: &CallContext,
+        purpose: Purpose,
         deadline: Instant,
     ) -> Result<Self, Fault> {
         let core = &plugin.core;
         let allowed = context.deadline.min(core.permissions.timeout);
         core.runtime.start_ticker();
-        let state = CallState::new(core.clone(), context.clone(), deadline);
+        let state = CallState::new(core.clone(), context.clone(), purpose, deadline);
         let mut store = Store::new(&core.runtime.engine, state);
         store.limiter(|state| &mut state.limits);
         store.set_epoch_deadline(1);

@@ -6,11 +6,14 @@
 pub mod componentize;
 pub mod init;
 pub mod manifest;
+mod permissions;
+mod placement;
 pub mod sections;
 mod syntax;
 
 pub use componentize::{PackError, componentize, componentize_with};
 pub use init::Init;
 pub use manifest::{Limits, Manifest, ManifestError, Rate, Role, SecretUse};
+pub use placement::{Placement, Route};
 pub use sections::{Artifact, SectionError};
 pub use syntax::from_toml;

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::syntax::from_toml;
+use crate::{
+    placement::{Placement, Route},
+    syntax::from_toml,
+};
 
 /// Why a manifest is rejected.
 #[derive(Debug, thiserror::Error)]
@@ -75,12 +78,15 @@ pub struct Manifest {
 
 /// The origins that a plugin connects to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Egress {
     /// Origins such as `https://api.example.com`, with a port if it is not 443. `https://*.example.com` matches every
     /// subdomain.
     #[serde(default)]
     pub hosts: Vec<String>,
+    /// The routes that planning may use besides safe methods. If absent, nothing keeps planning from writing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_only: Option<Vec<Route>>,
 }
 
 /// A secret and its permitted uses.
@@ -90,6 +96,9 @@ pub struct SecretUse {
     /// Hosts it may be sent to.
     #[serde(default)]
     pub hosts: Vec<String>,
+    /// Where in a request it may go. If absent, anywhere.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placements: Option<Vec<Placement>>,
     /// Digests and HMACs of it may be given to the guest.
     #[serde(default)]
     pub sign: bool,
@@ -110,14 +119,20 @@ fn yes() -> bool {
 
 /// The secrets that a plugin may capture from responses or generate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Captures {
     /// Names without the plugin's id; `*` matches any text without a dot.
     #[serde(default)]
     pub names: Vec<String>,
-    /// The hosts that captured secrets may be sent to. If empty, the host allows any granted origin.
+    /// The hosts that captured secrets may be sent to. If empty and without `placements`, any granted origin.
     #[serde(default)]
     pub hosts: Vec<String>,
+    /// Where in a request they may go. If absent, anywhere.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placements: Option<Vec<Placement>>,
+    /// The names that planning may capture, such as that of a session token.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub while_planning: Vec<String>,
 }
 
 /// A token bucket.
@@ -222,6 +237,16 @@ impl Manifest {
     /// Returns whether the plugin may store a secret under `name`.
     pub fn may_capture(&self, name: &str) -> bool {
         self.captures.names.iter().any(|pattern| matches_pattern(pattern, name))
+    }
+
+    /// Returns whether the plugin may store a secret under `name` while it reads.
+    pub fn may_capture_while_planning(&self, name: &str) -> bool {
+        self.captures.while_planning.iter().any(|pattern| matches_pattern(pattern, name))
+    }
+
+    /// Returns where the secret `name` may go, or `None` if that is not restricted.
+    pub fn placements(&self, name: &str) -> Option<&[Placement]> {
+        self.secrets.get(name).map_or(&self.captures.placements, |secret| &secret.placements).as_deref()
     }
 }
 

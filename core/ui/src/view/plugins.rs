@@ -38,6 +38,8 @@ pub struct Plugin {
     /// The secrets that it declares, each with a description and the required permissions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub about_secrets: Vec<(String, String)>,
+    /// Everything that its manifest requests, one sentence each.
+    pub permissions: Vec<String>,
     /// Its limits, such as `memory 64 MiB` and `time 600 s`.
     pub limits: Vec<String>,
     /// Why it cannot be used.
@@ -88,6 +90,7 @@ pub fn inspect(plugin: &Plugin, theme: &Theme) -> String {
     part("may connect to", plugin.egress.iter().map(|origin| vec![sanitise(origin, 200)]).collect());
     part("granted secrets", plugin.secrets.iter().map(two).collect());
     part("declared secrets", plugin.about_secrets.iter().map(two).collect());
+    part("may", plugin.permissions.iter().map(|one| vec![sanitise(one, 300)]).collect());
     if let Some(problem) = &plugin.problem {
         let _ = writeln!(text, "{} {}", theme.paint(Role::Bad, "✗"), sanitise(problem, 500));
     }

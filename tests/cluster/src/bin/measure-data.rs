@@ -2,7 +2,11 @@
 //! restic alone, on the same host, data and store.
 //! `cargo xtask bench data` runs this with the path of the honey binary. It prints one JSON document and checks no
 //! thresholds.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "printing the results is this program's purpose")]
+#![allow(
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "printing the results is this program's purpose"
+)]
 
 use std::{fs, path::PathBuf, time::Instant};
 

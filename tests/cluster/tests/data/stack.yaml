@@ -44,6 +44,7 @@ spec:
         - name: client
           image: shop.test/postgres:1
           env:
+            - { name: PGCONNECT_TIMEOUT, value: "2" }
             - { name: PGHOST, value: 10.43.0.50 }
             - { name: PGUSER, value: postgres }
             - { name: PATH, value: "/usr/lib/postgresql/bin:/bin" }

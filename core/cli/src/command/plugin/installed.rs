@@ -85,6 +85,7 @@ pub(crate) fn artifact_view(artifact: &Artifact, bytes: &[u8], source: String) -
         egress: manifest.egress.hosts.clone(),
         secrets: manifest.secrets.keys().map(|name| (name.clone(), String::new())).collect(),
         about_secrets: secret_descriptions(manifest),
+        permissions: manifest.permissions(),
         limits: vec![
             format!("memory {} MiB", manifest.limits.memory_mib),
             format!("time {} s", manifest.limits.timeout_seconds),
@@ -123,6 +124,7 @@ fn plugin_view(plugin: &Plugin, source: String, lock: &LockFile) -> PluginView {
             .map(|(own, granted)| (own.clone(), granted.name.to_string()))
             .collect(),
         about_secrets: secret_descriptions(manifest),
+        permissions: manifest.permissions(),
         limits: vec![
             format!("memory {} MiB", effective.memory_mib),
             format!("time {} s", effective.timeout.as_secs()),

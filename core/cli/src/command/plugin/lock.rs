@@ -1,7 +1,7 @@
 //! `honey plugin lock`.
 
 use clap::Args;
-use honey_model::{Diagnostic, codes};
+use honey_model::{Diagnostic, codes, text::sanitise};
 
 use super::installed;
 use crate::{
@@ -10,12 +10,17 @@ use crate::{
 };
 
 /// Pin the digests of all plugins in honey.lock; apply rejects any others.
+///
+/// If the file exists, shows each new or wider permission and prompts for confirmation.
 #[derive(Args)]
 #[command(after_long_help = "Examples:\n  honey plugin lock\n  honey plugin lock --check")]
 pub(crate) struct Arguments {
     /// Fail if the lock file is out of date, without writing it
     #[arg(long)]
     pub(crate) check: bool,
+    /// Accept new permissions without a prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
 }
 
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
@@ -37,6 +42,12 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                 vec![Diagnostic::error(codes::PLUGIN_UNUSABLE, text)],
             ));
         }
+        let is_first = found.lock.plugins.is_empty();
+        let mut added = Vec::new();
+        for plugin in &found.loaded {
+            let line = |permission: String| format!("+ {}: {}", plugin.id(), sanitise(&permission, 300));
+            added.extend(found.lock.new_permissions(plugin).into_iter().map(line));
+        }
         let changed: Vec<String> = found
             .loaded
             .iter()
@@ -54,6 +65,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
             ));
         }
         if !arguments.check {
+            if !is_first && !added.is_empty() {
+                context.output.message(&added.join("\n"));
+                context.confirm("Grant these new permissions?", arguments.yes).await?;
+            }
             found
                 .lock
                 .write(&found.base.join(honey_app::LOCK_FILE))

@@ -1,4 +1,4 @@
-//! Handles a cluster whose server machines were all deleted outside honey. Its contents are re-created, and it is no
+//! Handles a cluster whose server machines were all deleted or wiped outside honey. Its contents are re-created, and it is no
 //! longer queried. Pure.
 
 use std::collections::BTreeMap;
@@ -9,8 +9,8 @@ use honey_desired::{
 };
 use honey_model::{Address, Desired, MACHINE, Observation, Observed, Record, State};
 
-/// Returns whether the machines of all recorded servers are absent at the vendor. Returns `false` if a server was
-/// removed from the configuration, since it may not have been observed yet.
+/// Returns whether every recorded server has lost its machine or its k3s. Returns `false` if a server was removed
+/// from the configuration, since it may not have been observed yet.
 pub fn is_cluster_lost(
     instance: &str,
     desired: &Desired,
@@ -23,7 +23,8 @@ pub fn is_cluster_lost(
     let mut servers = state.resources.iter().filter(is_server).map(|(address, _)| address).peekable();
     let is_lost = |server: &Address| {
         let machine = Address::from_segments(&[instance, MACHINE, server.name()]);
-        desired.resources.contains_key(server) && observations.get(&machine) == Some(&Observation::Absent)
+        let is_absent = |address| observations.get(address) == Some(&Observation::Absent);
+        desired.resources.contains_key(server) && (is_absent(&machine) || is_absent(server))
     };
     servers.peek().is_some() && servers.all(is_lost)
 }
@@ -91,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn cluster_is_lost_only_if_all_server_machines_are_absent() {
+    fn cluster_is_lost_only_if_all_servers_are_absent() {
         let is_lost = |desired_count, machines| {
             let (desired, observed, state) = cluster(desired_count, machines);
             is_cluster_lost("north", &desired, &observed.resources, &state)
@@ -99,7 +100,9 @@ mod tests {
         assert!(is_lost(2, [false, false]));
         assert!(!is_lost(2, [false, true]), "the other server still has the data");
         assert!(!is_lost(1, [false, false]), "the server being removed may still exist");
-        let (desired, observed, state) = cluster(2, [false, false]);
+        let (desired, mut observed, state) = cluster(2, [false, true]);
+        observed.resources.insert(Address::from_segments(&["north", SERVER, "node-2"]), Observation::Absent);
+        assert!(is_cluster_lost("north", &desired, &observed.resources, &state), "the other was reinstalled");
         assert!(!is_cluster_lost("south", &desired, &observed.resources, &state), "it was never built");
     }
 

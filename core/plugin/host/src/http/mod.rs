@@ -1,10 +1,11 @@
-//! HTTP for guests: egress check, secret insertion, rate limiting, sending, retries, scrubbing and counting.
+//! HTTP for guests: egress, purpose and placement checks, secret insertion, rate limiting, sending, retries, scrubbing and counting.
 
 pub(crate) mod assemble;
 pub(crate) mod calls;
 pub(crate) mod capture;
 pub(crate) mod client;
 pub(crate) mod egress;
+mod placement;
 pub(crate) mod rate;
 mod resolver;
 pub(crate) mod retry;
@@ -73,12 +74,14 @@ pub(crate) async fn send(state: &mut CallState, request: Request) -> Result<Resp
         state.log("warn", &format!("request denied: {why}"));
         Error::Denied(why)
     })?;
-    capture::check(&core, &request.captures)?;
     if request.headers.len() > MAX_HEADERS || request.captures.len() > MAX_CAPTURES {
         return Err(Error::Other(format!(
             "a request may have at most {MAX_HEADERS} headers and {MAX_CAPTURES} captures"
         )));
     }
+    capture::check(&core, &request.captures)?;
+    state.purpose.check_request(&core.manifest, &request, &url).map_err(Error::Denied)?;
+    placement::check(&core.manifest, &request, url.path()).map_err(Error::Denied)?;
     let mut assembler = assemble::Assembler {
         core: &core,
         url: &url,

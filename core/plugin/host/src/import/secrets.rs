@@ -1,7 +1,7 @@
 //! Secrets by handle: a guest can get digests and MACs, but never the value.
 
 use hmac::{Hmac, Mac};
-use honey_model::{FaultClass, Secret};
+use honey_model::{FaultClass, Secret, SecretName};
 use sha1::Sha1;
 use sha2::{Digest, Sha256, Sha512};
 use zeroize::Zeroizing;
@@ -14,6 +14,12 @@ use crate::{
 const MAX_INPUT_BYTES: usize = 16 << 20;
 
 impl CallState {
+    /// Returns the stored name of a secret that this call may generate or forget.
+    fn changeable_secret(&self, name: &str) -> Result<SecretName, Error> {
+        self.purpose.check_secret_change().map_err(Error::NotGranted)?;
+        self.plugin.captured_secret_name(name).map_err(|why| Error::NotGranted(why.to_string()))
+    }
+
     /// Returns a secret if the manifest allows signing with it.
     async fn signing_secret(&mut self, name: &str) -> Result<Secret, Error> {
         let handle = self.plugin.secret(name).map_err(|why| Error::NotGranted(why.to_string()))?;
@@ -126,9 +132,9 @@ impl Host for CallState {
     }
 
     async fn generate(&mut self, name: String, length: u32) -> wasmtime::Result<Result<(), Error>> {
-        let name = match self.plugin.captured_secret_name(&name) {
+        let name = match self.changeable_secret(&name) {
             Ok(name) => name,
-            Err(why) => return Ok(Err(Error::NotGranted(why.to_string()))),
+            Err(error) => return Ok(Err(error)),
         };
         if !(16..=1024).contains(&length) {
             return Ok(Err(Error::Unsupported(
@@ -145,9 +151,9 @@ impl Host for CallState {
     }
 
     async fn forget(&mut self, name: String) -> wasmtime::Result<Result<(), Error>> {
-        Ok(match self.plugin.captured_secret_name(&name) {
+        Ok(match self.changeable_secret(&name) {
             Ok(name) => self.plugin.services.secrets.forget(&name).await.map_err(unavailable),
-            Err(why) => Err(Error::NotGranted(why.to_string())),
+            Err(error) => Err(error),
         })
     }
 }

@@ -19,6 +19,9 @@ impl Host for CallState {
             vendor: None,
             diagnostics: Vec::new(),
         };
+        if let Err(why) = self.purpose.check_io() {
+            return Ok(Err(guest_fault("forbidden", why)));
+        }
         let Some(reader) = self.plugin.services.ssh_facts.clone().filter(|_| self.plugin.permissions.ssh)
         else {
             return Ok(Err(guest_fault(

@@ -81,6 +81,7 @@ fn misbehave(what: &str, desired: String) -> Result<String, Fault> {
             let digest = secrets::digest("sha1", &pieces);
             Ok(json!({ "digest": format!("{digest:?}") }).to_string())
         }
+        "fetch" => Ok(fetch().to_string()),
         "count" => {
             let count = cache::get("count").map_or(0, |bytes| bytes[0]) + 1;
             cache::set("count", &[count]);
@@ -90,12 +91,32 @@ fn misbehave(what: &str, desired: String) -> Result<String, Fault> {
     }
 }
 
+/// Builds a header value or body from a list of texts and of objects such as `{"percent": "token"}`.
+fn parts(list: &Value) -> Vec<http::Part> {
+    let part = |item: &Value| {
+        let Some((encoding, name)) = item.as_object().and_then(|object| object.iter().next()) else {
+            return http::Part::Text(item.as_str().unwrap_or_default().to_owned());
+        };
+        let name = name.as_str().unwrap_or_default().to_owned();
+        match encoding.as_str() {
+            "json" => http::Part::SecretJson(name),
+            "percent" => http::Part::SecretPercent(name),
+            "base64" => http::Part::Base64(vec![Piece::Text("user:".to_owned()), Piece::Secret(name)]),
+            _ => http::Part::Secret(name),
+        }
+    };
+    list.as_array().into_iter().flatten().map(part).collect()
+}
+
 /// Sends the request that the settings describe and returns everything that the guest could see.
 fn fetch() -> Value {
     let secret = text("secret");
     let mut headers =
         vec![http::Header { name: "host".to_owned(), value: vec![http::Part::Text("forged".to_owned())] }];
-    let mut body = Vec::new();
+    for (name, value) in setting("headers").as_object().into_iter().flatten() {
+        headers.push(http::Header { name: name.clone(), value: parts(value) });
+    }
+    let mut body = parts(&setting("body"));
     if !secret.is_empty() {
         headers.push(http::Header {
             name: "authorization".to_owned(),
@@ -116,7 +137,7 @@ fn fetch() -> Value {
         None => Vec::new(),
     };
     let sent = http::send(&http::Request {
-        method: "POST".to_owned(),
+        method: setting("method").as_str().unwrap_or("POST").to_owned(),
         url: text("url"),
         headers,
         body,
@@ -159,7 +180,11 @@ impl Guest for Hostile {
         _id: Option<String>,
         _desired: Option<String>,
     ) -> Result<Option<State>, Fault> {
-        let fetched = fetch();
+        let fetched = match text("do").as_str() {
+            "generate" => json!({ "done": secrets::generate(&text("into"), 20).is_ok() }),
+            "forget" => json!({ "done": secrets::forget(&text("into")).is_ok() }),
+            _ => fetch(),
+        };
         log::emit(log::Level::Info, &fetched.to_string(), &[]);
         Ok(Some(State {
             id: "seen".to_owned(),

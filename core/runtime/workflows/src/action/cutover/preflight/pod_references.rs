@@ -20,7 +20,12 @@ use crate::{Env, action::cutover::CutoverPlan};
 const MAX_LISTED: usize = 3;
 
 pub(super) async fn check_dependencies(env: &Env, plan: &CutoverPlan) -> CheckOutcome {
-    let required = required_objects(plan);
+    let mut required = required_objects(plan);
+    // The copy creates the claims of a `StatefulSet` that has never run.
+    required.retain(|name, _| {
+        let claim = format!("{}/{}", name.namespace.as_deref().unwrap_or_default(), name.name);
+        name.kind != "PersistentVolumeClaim" || !plan.volumes.iter().any(|volume| volume.has_name(&claim))
+    });
     let context = env.read_context(&kubeconfig_address(&plan.to));
     let lookup = async {
         let cluster = env.cluster(&plan.to).await?;
