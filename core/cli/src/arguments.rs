@@ -10,13 +10,14 @@ use std::{
 use clap::{
     Arg, Args as _, CommandFactory as _, FromArgMatches as _, Parser,
     builder::{PathBufValueParser, TypedValueParser as _},
+    error::ErrorKind,
 };
 use honey_connections::resolve_path;
 
 use crate::{
     command::{self, Command},
     global::Global,
-    unknown_flag,
+    help_groups, unknown_flag,
 };
 
 /// Build k3s clusters on any VPS host, deploy a stack, and move traffic between clusters.
@@ -66,9 +67,12 @@ impl Arguments {
 
     fn parse_full(argv: &[OsString]) -> Result<Self, clap::Error> {
         let mut line = expand_home_in_paths(Self::command());
-        let mut found = line
-            .try_get_matches_from_mut(argv)
-            .map_err(|error| unknown_flag::advise(error, &mut line, argv))?;
+        let mut found = line.try_get_matches_from_mut(argv).map_err(|error| match error.kind() {
+            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                help_groups::apply(Self::command()).try_get_matches_from(argv).err().unwrap_or(error)
+            }
+            _ => unknown_flag::advise(error, &mut line, argv),
+        })?;
         Self::from_arg_matches_mut(&mut found).map_err(|error| error.format(&mut line))
     }
 }
@@ -131,6 +135,15 @@ mod tests {
     #[test]
     fn clap_definition_is_consistent() {
         super::Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn every_visible_command_is_in_a_help_group() {
+        let line = super::Arguments::command();
+        let help = super::help_groups::apply(line.clone()).render_help().to_string();
+        for command in line.get_subcommands().filter(|command| !command.is_hide_set()) {
+            assert_eq!(help.matches(&format!("\n  {} ", command.get_name())).count(), 1, "{command}");
+        }
     }
 
     #[test]

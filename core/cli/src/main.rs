@@ -11,6 +11,7 @@ mod environment;
 mod failure;
 mod formatting;
 mod global;
+mod help_groups;
 mod interrupt;
 #[cfg(not(feature = "lab"))]
 mod lab_program;

@@ -163,7 +163,7 @@ fn every_command_has_help_with_examples() {
 fn help_tests_cover_every_command() {
     let help = stdout(&TestProject::new().run(&["--help"]));
     let commands = help.split("Commands:").nth(1).unwrap().split("\n\n").next().unwrap();
-    for line in commands.lines().filter(|line| !line.trim().is_empty()) {
+    for line in commands.lines().filter(|line| line.starts_with("  ")) {
         let name = line.split_whitespace().next().unwrap();
         assert!(name == "completions" || COMMANDS.iter().any(|command| command == &[name]), "{name}");
     }

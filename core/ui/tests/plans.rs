@@ -6,7 +6,7 @@ use honey_model::{Active, Address, Desired, Digest, Lifecycle, Resource, value};
 use honey_plan::{Action, FieldChange, Operation, Plan, Purpose, Reason, reason::RemovalOutcome};
 use honey_ui::{
     Theme,
-    view::plan::{Detail, Estimate, document, human},
+    view::plan::{Detail, Estimate, document, human, markdown},
 };
 use serde_json::{Value, json};
 
@@ -474,4 +474,29 @@ fn pod_eviction_is_reported_once_for_all_nodes() {
     let first = &plan.operations[0].address;
     let why = honey_ui::view::plan::why(&plan, &Desired::default(), first).unwrap();
     assert!(why.contains("because: its pods are evicted first"), "{why}");
+}
+
+#[test]
+fn markdown_leads_with_deletions_keeps_text_in_code_and_fits_a_comment() {
+    let hostile = json!("```\n</details>\r# @everyone");
+    let update = |number: usize| {
+        let changes = vec![change("/object/data/a", json!(number), hostile.clone())];
+        operation(
+            &format!("hetzner/kube/shop/ConfigMap/c{number}"),
+            "kube-object",
+            Action::Update,
+            0,
+            changes,
+        )
+    };
+    let deletion =
+        operation("hetzner/kube/shop/PersistentVolumeClaim/db", "kube-object", Action::Delete, 1, vec![]);
+    let plan = plan(Purpose::Apply, (0..2000).map(update).chain([deletion]).collect());
+    let page = markdown(&plan, &Estimate::default(), Detail::default(), &[]);
+    let (open, folded) = page.split_once("<details>").unwrap();
+    assert!(open.contains("PersistentVolumeClaim/db") && !open.contains("ConfigMap"), "{open}");
+    assert!(page.chars().count() < 65_536 && folded.contains("more lines") && folded.contains("@everyone"));
+    let outside_code: Vec<&str> =
+        folded.lines().filter(|line| !line.starts_with("    ") && !line.is_empty()).collect();
+    assert_eq!(outside_code, ["<summary>All changes</summary>", "</details>"]);
 }

@@ -80,7 +80,9 @@ fn check_workflows() -> Result<(), TaskError> {
     let program =
         honey_test_services::actionlint().map_err(|failure| TaskError::Message(failure.to_string()))?;
     let mut command = Command::new(program);
-    command.args(files(&[root().join(".github/workflows")], &["yml"])?).current_dir(root());
+    command
+        .args(files(&[root().join(".github/workflows"), root().join("docs/workflows")], &["yml"])?)
+        .current_dir(root());
     run(command)
 }
 

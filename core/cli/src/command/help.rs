@@ -5,6 +5,7 @@ use clap::Args;
 use crate::{
     context::Context,
     failure::{Exit, Failure},
+    help_groups,
 };
 
 /// Print help for honey or for a command.
@@ -26,7 +27,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
     let names = arguments.command.iter().map(String::as_str);
     let line = std::iter::once("honey").chain(names).chain(["--help"]);
     // With `--help`, clap always returns an error: the help text or an unknown-command message.
-    let Err(help) = context.definition().try_get_matches_from(line) else { return Ok(Exit::Done) };
+    let Err(help) = help_groups::apply(context.definition()).try_get_matches_from(line) else {
+        return Ok(Exit::Done);
+    };
     help.print()?;
     Ok(if help.exit_code() == 0 { Exit::Done } else { Exit::Usage })
 }

@@ -78,7 +78,7 @@ macro_rules! commands {
     };
 }
 
-// In the order of `honey --help`.
+// `help_groups` arranges them for `honey --help`.
 commands! {
     Init(init),
     Validate(validate),

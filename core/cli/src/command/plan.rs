@@ -6,7 +6,7 @@ use clap::Args;
 use honey_model::{Address, StandbyReadiness, codes};
 use honey_ui::view::{
     apply::ProgressMode,
-    plan::{Detail, Estimate, document, human},
+    plan::{Detail, Estimate, document, human, markdown},
 };
 use honey_workflows::action::{
     plan::{Planned, plan_from},
@@ -67,6 +67,9 @@ pub(crate) struct Arguments {
     /// Show every object and field, changed Kubernetes objects as YAML, and unchanged resources
     #[arg(long)]
     pub(crate) full: bool,
+    /// Print a summary for a pull request, with destructive changes first
+    #[arg(long, conflicts_with_all = ["why", "json"])]
+    pub(crate) markdown: bool,
 }
 
 const EXAMPLES: &str = "\
@@ -108,6 +111,16 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Fail
                     .map_err(|diagnostic| Failure::Diagnostics(Exit::Usage, vec![diagnostic]))?;
                 let document = serde_json::json!({ "address": address, "why": text });
                 context.output.show(|_| text.clone(), &document)?;
+            }
+            None if arguments.markdown => {
+                let warnings = context.output.unacknowledged(&planned.plan.diagnostics);
+                let estimate = estimate_with_role(wired, &planned, standbys).await;
+                context.output.data(&markdown(
+                    &planned.plan,
+                    &estimate,
+                    detail(arguments.full),
+                    &warnings,
+                ))?;
             }
             None => show_with_standbys(context, wired, &planned, detail(arguments.full), standbys).await?,
         }
@@ -193,15 +206,7 @@ async fn show_with_standbys(
     detail: Detail,
     standbys: Vec<StandbyReadiness>,
 ) -> Result<(), Failure> {
-    let mut estimate = Estimate { standbys, ..estimate(wired, planned).await };
-    if planned.plan.purpose == honey_plan::Purpose::Apply {
-        let session = &wired.session;
-        estimate.effective = Some(session.fencing.effective_active(
-            &session.env.config,
-            &planned.state,
-            &planned.plan.instance,
-        ));
-    }
+    let estimate = estimate_with_role(wired, planned, standbys).await;
     if context.output.json {
         let mut json = document(&planned.plan, &estimate);
         json.lookup_cost = Some(serde_json::json!({ "vendor_calls": wired.vendor_calls() }));
@@ -211,6 +216,19 @@ async fn show_with_standbys(
     context.output.warnings(&planned.plan.diagnostics, &Context::source_reader());
     context.output.data(&human(&planned.plan, &estimate, detail, &context.output.stdout))?;
     Ok(())
+}
+
+async fn estimate_with_role(wired: &Wired, planned: &Planned, standbys: Vec<StandbyReadiness>) -> Estimate {
+    let mut estimate = Estimate { standbys, ..estimate(wired, planned).await };
+    if planned.plan.purpose == honey_plan::Purpose::Apply {
+        let session = &wired.session;
+        estimate.effective = Some(session.fencing.effective_active(
+            &session.env.config,
+            &planned.state,
+            &planned.plan.instance,
+        ));
+    }
+    estimate
 }
 
 /// Estimates the cost of the resources that the plan creates, if their vendors report prices.

@@ -47,7 +47,7 @@ save() {
     id=$(field snapshot_id) bytes=$(field total_bytes_processed)
 }
 
-complete() {
+mark_complete() {
     run tag --set "complete,$KIND" "$id"
     id=$(field new_snapshot_id)
     report "complete,$KIND"
@@ -78,7 +78,7 @@ backup)
     attempt unlock || true
     # The final copy reads every file: a write through a memory map may not have changed its times.
     if [ "$KIND" = final ]; then save pending --force; else save pending; fi
-    complete
+    mark_complete
     prune
     ;;
 # A snapshot opens only with the token of its time.
@@ -95,7 +95,7 @@ upload-etcd)
     attempt unlock || true
     save pending --time "$(date -r "$newest" '+%Y-%m-%d %H:%M:%S')"
     KIND=etcd
-    complete
+    mark_complete
     prune
     ;;
 download-etcd)
@@ -112,7 +112,7 @@ precopy)
     ;;
 keep)
     keep_aside
-    find data -mindepth 1 -delete
+    find data -mindepth 1 -maxdepth 1 -exec rm -rf {} +
     ;;
 unpack)
     run restore "$SNAPSHOT" --target . --no-lock --sparse --verify
@@ -124,7 +124,7 @@ restore)
 # Makes the restored data the newest snapshot of this instance. Only metadata is read and written.
 adopt)
     save pending --parent "$SNAPSHOT" --ignore-inode
-    if [ "$KIND" = precopy ]; then report pending; else complete; fi
+    if [ "$KIND" = precopy ]; then report pending; else mark_complete; fi
     ;;
 list)
     attempt snapshots --host "$HOST" --no-lock || { status=$?; [ "$status" = 10 ] || fail "$status"; }

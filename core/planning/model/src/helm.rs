@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use crate::{
     Address, Digest, Run,
     kubernetes::{group_of, is_built_in_group},
-    revision::is_job,
 };
 
 const HOOK: &str = "helm.sh/hook";
@@ -121,7 +120,8 @@ pub fn is_pre_hook(object: &Value) -> bool {
 
 /// Returns whether an object is a hook that runs to completion: a Job or a pod.
 pub fn is_task(object: &Value) -> bool {
-    is_hook(object) && (is_job(object) || object["kind"] == "Pod")
+    is_hook(object)
+        && (object["kind"] == "Pod" || (object["kind"] == "Job" && object["apiVersion"] == "batch/v1"))
 }
 
 /// Returns whether a hook has a deletion policy, such as `hook-succeeded`.

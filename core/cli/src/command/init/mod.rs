@@ -56,6 +56,9 @@ pub(crate) struct Arguments {
     /// Manifests, kustomization or Helm chart to generate the stack settings for
     #[arg(long, value_name = "PATH")]
     stack: Option<PathBuf>,
+    /// Only write honey.schema.json, which editors use to check the configuration; repeat after an upgrade
+    #[arg(long, conflicts_with_all = ["provider", "name", "machines", "ssh_key", "stack"])]
+    schema: bool,
     /// Do not prompt for values
     #[arg(short, long)]
     yes: bool,
@@ -80,6 +83,8 @@ directory = \"@STATE@\"
 ";
 /// The stack template used if no manifests are given.
 const STACK: &str = include_str!("../../../assets/init/stack.toml");
+/// The file that the first line of a new configuration refers to.
+const SCHEMA_FILE: &str = "honey.schema.json";
 const DEFAULT_KEY_PATH: &str = "~/.ssh/id_ed25519.pub";
 /// The state directory of a project that has its directory to itself.
 const STATE: &str = StateSettings::DEFAULT_DIRECTORY;
@@ -101,13 +106,19 @@ struct InitInputs {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<Exit, Failure> {
     let path = context.new_configuration_path();
-    if path.symlink_metadata().is_ok() {
+    if path.symlink_metadata().is_ok() && !arguments.schema {
         return Err(file_exists_error(&path));
     }
     let directory = resolved(&path)?.parent().map(Path::to_owned).unwrap_or_default();
+    if arguments.schema {
+        let written = write_schema(&directory)?;
+        context.output.show(|_| format!("wrote {SCHEMA_FILE}"), &json!({ "written": written }))?;
+        return Ok(Exit::Done);
+    }
     let interactive = !arguments.yes && !context.output.json && prompt::is_interactive();
     let answers = inputs(context, arguments, &path, &directory, interactive)?;
     write(&path, &text(&answers, &directory))?;
+    write_schema(&directory)?;
     let ignored = ignore::write(&directory, &answers.state)?;
     let offers = offers(context, &answers.provider);
     let names: Vec<String> = answers.machines.iter().map(|machine| machine.name().to_owned()).collect();
@@ -245,6 +256,12 @@ fn file_exists_error(path: &Path) -> Failure {
 }
 
 /// Creates the file; fails if it exists.
+fn write_schema(directory: &Path) -> std::io::Result<PathBuf> {
+    let path = directory.join(SCHEMA_FILE);
+    let text = format!("{:#}\n", honey_config::reference::json_schema());
+    honey_files::replace(&path, 0o644, text.as_bytes()).map(|()| path)
+}
+
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     let opened = OpenOptions::new().write(true).create_new(true).open(path);
     let mut file = opened.map_err(|error| match error.kind() {

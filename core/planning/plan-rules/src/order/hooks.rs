@@ -13,7 +13,7 @@ use honey_model::{
 use honey_stack::{JOBS, RenderedObject, STORAGE, WORKLOADS};
 use serde_json::Value;
 
-use super::Input;
+use super::input::Input;
 
 /// The phases that precede the workloads. A release with pre-hooks gets its own set, after the hooks.
 const EARLY_PHASES: [&str; 4] = ["policies", "accounts", "config", STORAGE];

@@ -2,26 +2,13 @@
 
 mod hooks;
 mod hosts;
+mod input;
 mod jobs;
 mod operators;
 
-use honey_config::schema::Stack;
-use honey_model::{Diagnostic, State, helm::Release};
+use honey_model::Diagnostic;
 use honey_stack::RenderedObject;
-
-/// The inputs of [`arrange`] other than the objects.
-pub struct Input<'a> {
-    /// The stack's configuration.
-    pub stack: &'a Stack,
-    /// The prefix of the phases that are ordered by kind. It is empty unless the stack's own source is a catalogue.
-    pub prefix: &'a str,
-    /// The stack's releases.
-    pub releases: &'a [Release],
-    /// The instance that is planned.
-    pub instance: &'a str,
-    /// The state, which shows the hooks that have run.
-    pub state: &'a State,
-}
+pub use input::Input;
 
 /// Moves objects into their final phases, adds the phases of hooks, and decides which hooks run. Returns a warning for
 /// each migration whose position is uncertain.

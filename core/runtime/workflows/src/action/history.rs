@@ -8,13 +8,15 @@ use honey_model::Address;
 use honey_plan::{Plan, Purpose};
 use honey_ports::store::HistoryEntry;
 
+use super::announcement::announce;
 use crate::{Env, FencingState, FlowError, Store, applied::Applied};
 
-/// Appends `entry` to the history. A write error is only reported, because the operation has already happened.
+/// Appends `entry` to the history and announces it. An error is only reported, because the operation has already happened.
 pub(crate) async fn record(env: &Env, store: &Store, entry: HistoryEntry) {
-    if let Err(fault) = store.backend.append_history(entry).await {
+    if let Err(fault) = store.backend.append_history(entry.clone()).await {
         env.notice(format!("cannot record this in `honey history`: {fault}"));
     }
+    Box::pin(announce(env, &entry)).await;
 }
 
 /// Returns the latest entry of type `what` for `instance`, or `None` if there is none or the history is unreadable.

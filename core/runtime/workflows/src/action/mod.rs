@@ -3,6 +3,7 @@
 
 mod abandoned_run;
 pub mod adopt;
+mod announcement;
 pub mod apply;
 pub mod backup;
 pub mod cost;

@@ -10,10 +10,10 @@ use honey_model::{
     Active, CheckResult, Diagnostic, Fault, SecretName, check::blocking_checks, codes, text::sanitise,
 };
 use honey_ports::store::HistoryEntry;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::{
+    announcement::{chat_text, document},
     history,
     readiness::{self, ActiveFault, Assessment, available_standbys, check_clusters},
 };
@@ -146,7 +146,7 @@ async fn notify(
         return Ok(false);
     }
     let text = format_message(&env.config.project.name, standby, &blocking, assessment.active_fault.as_ref());
-    let document = json!({ "text": text, "content": text }).to_string();
+    let document = document(&text);
     let retry = Retry { attempts: MAX_ATTEMPTS, ..Retry::default() };
     let post = || env.ports.notifier.post(&address, &document);
     retry.run(Instant::now() + SEND_TIMEOUT, &env.cancel, post).await.map_err(|fault| {
@@ -200,13 +200,8 @@ fn format_message(
     lines.join("\n")
 }
 
-/// Formats a check as one short line. Its text is untrusted, so `@` and `<`, which trigger mentions in chats, are
-/// neutralised.
 fn format_line(check: &CheckResult) -> String {
-    let text = sanitise(&format!("- {}: {}", check.subject, check.text), MAX_LINE_LENGTH);
-    let text = text.replace('@', "@\u{200b}").replace('<', "<\u{200b}");
-    // Truncate again: escaping lengthened the text.
-    sanitise(&text, MAX_LINE_LENGTH)
+    chat_text(&format!("- {}: {}", check.subject, check.text), MAX_LINE_LENGTH)
 }
 
 #[cfg(test)]

@@ -1,4 +1,6 @@
-//! Tests of notifications that a standby is not ready.
+//! Tests of notifications about readiness and cutovers.
+
+use std::time::Duration;
 
 use honey_config::schema::Notify;
 use honey_fakes::{ANY, Shop, permanent_fault, transient_fault};
@@ -6,7 +8,7 @@ use honey_model::{Active, Address, CheckResult, Outcome, Secret};
 use honey_workflows::action::notification::{check_and_notify, webhook};
 use serde_json::Value;
 
-use crate::support::{code, new_session};
+use crate::support::{assert_production_at, code, cut_over, cut_over_to, new_session};
 
 /// Returns a shop with a webhook. Its standby is never ready, because its records differ from what an apply writes.
 fn shop() -> Shop {
@@ -79,4 +81,16 @@ async fn only_stalled_cutover_triggers_notification() {
 fn notify_without_webhook_fails() {
     let shop = Shop::new(1);
     assert_eq!(code(webhook(&shop.config)), "HNY0105");
+}
+
+#[tokio::test(start_paused = true)]
+async fn cutover_is_announced_and_does_not_depend_on_the_webhook() {
+    let shop = shop();
+    cut_over(&shop).await.unwrap();
+    assert_eq!(messages(&shop), ["shop: cutover north → south: done"]);
+
+    shop.world.script.before("notifier", "post", ANY).delay(Duration::from_hours(1));
+    cut_over_to(&shop, "north").await.unwrap();
+    assert_production_at(&shop, "north");
+    assert_eq!(messages(&shop).len(), 1, "the attempt was given up");
 }

@@ -219,7 +219,7 @@ fn symbol(action: Action) -> (&'static str, Role) {
     }
 }
 
-fn is_destructive(operation: &Operation) -> bool {
+pub(super) fn is_destructive(operation: &Operation) -> bool {
     match operation.action {
         Action::Replace | Action::Delete => true,
         Action::Forget => holds_data(operation),

@@ -1,10 +1,17 @@
 //! Starts only the restored API server and holds back singletons that may not run here. Connects through SSH, because
 //! the API may be firewalled and only the reset server is valid.
 
+use std::time::Duration;
+
 use honey_connections::{connect::secret_name, kubeconfig, wait::wait};
 use honey_desired::{cluster_label, kubeconfig_secret};
 use honey_model::{Fault, FaultClass, codes};
-use honey_ports::{etcd::EtcdStep, host::HostTarget};
+use honey_ports::{
+    CallContext,
+    cluster::{Cluster, ObjectName},
+    etcd::EtcdStep,
+    host::HostTarget,
+};
 use honey_workflows::phase::servers::Server;
 use serde_json::json;
 
@@ -59,11 +66,26 @@ impl RestoreRun<'_> {
             .await?;
             if is_new_machine {
                 let node = chosen.read_facts(&session.env, &context).await?.k3s.node_name;
-                cluster.delete(&context, &node_password_secret(&node)).await?;
+                delete_without_controllers(&context, cluster.as_ref(), &node_password_secret(&node)).await?;
             }
             singletons::hold(session, &context, cluster.as_ref(), &instance).await.map(|held| json!(held))
         };
         let held = self.procedure.step(RestoreStep::HoldSingletons, work).await?;
         Ok(serde_json::from_value(held).unwrap_or_default())
     }
+}
+
+/// Deletes an object that has no dependents. No garbage collector runs yet to remove the deletion's finalizer.
+async fn delete_without_controllers(
+    context: &CallContext,
+    cluster: &dyn Cluster,
+    name: &ObjectName,
+) -> Result<(), Fault> {
+    let brief = CallContext { deadline: Duration::from_secs(2), ..context.clone() };
+    wait(context, READY_TIMEOUT, &name.name, async || {
+        let Err(fault) = cluster.delete(&brief, name).await else { return Ok(None) };
+        cluster.merge_patch(context, name, &json!({ "metadata": { "finalizers": null } })).await?;
+        Ok(Some(fault.to_string()))
+    })
+    .await
 }
