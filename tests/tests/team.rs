@@ -172,7 +172,10 @@ fn scheduled_job_reports_standby_readiness_unattended() {
     scene.honey(&["plan", "--detailed-exitcode"]).success();
     run_readiness_job(&scene, "ovh").success();
     run_readiness_job(&scene, "hetzner").success();
-    assert_eq!(chat.messages()[1..], ["honeydue: `hetzner` is ready to take over"]);
+    assert_eq!(
+        chat.messages()[1..],
+        ["honeydue: cutover hetzner → ovh: done", "honeydue: `hetzner` is ready to take over"]
+    );
 
     scene.edit(schedule, "");
     scene.honey(&["apply", "--yes"]).success();

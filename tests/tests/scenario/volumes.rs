@@ -88,7 +88,7 @@ fn backed_up_volume_moves_with_its_writer_and_a_failed_copy_rolls_back() {
     let records = scene.dns_records();
     standby.script_job("honey-mover", JobFault::Fail { log: "no space left on device".to_owned() });
     let failed = scene.honey(&["cutover", "--to", "ovh", "--yes"]).exits_with(1).output();
-    assert!(failed.contains("HNY0885") && failed.contains("shop/data-db-0"), "{failed}");
+    assert!(failed.contains("HNY0651") && failed.contains("honey-mover-data-db-0"), "{failed}");
     assert_eq!((writers(&scene), scene.dns_records()), ([json!(1), json!(0)], records));
 
     standby.clear_scripts();

@@ -62,7 +62,11 @@ fn rehearsal_view(outcome: rehearsal::Rehearsal) -> Rehearsal {
     let step = |tried: rehearsal::StepResult| StepView {
         name: tried.step.name().to_owned(),
         text: tried.detail,
-        state: if tried.holds { StepState::Done } else { StepState::Failed },
+        state: match (tried.is_skipped, tried.holds) {
+            (true, _) => StepState::Skipped,
+            (false, true) => StepState::Done,
+            (false, false) => StepState::Failed,
+        },
         seconds: tried.seconds,
         point_of_no_return: false,
     };

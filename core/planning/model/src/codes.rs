@@ -492,6 +492,7 @@ pub const WARNINGS: &[Code] = &[
     INSTANCE_NOT_QUERIED,
     NO_GUARD,
     JOBS_UNFINISHED,
+    BACKUP_OVERDUE,
 ];
 
 /// Returns whether `code` is a warning code, ignoring case.

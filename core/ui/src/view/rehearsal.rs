@@ -52,6 +52,7 @@ impl Rehearsal {
         for step in &self.steps {
             let (symbol, role) = match step.state {
                 StepState::Failed => ("✗", Role::Bad),
+                StepState::Skipped => ("–", Role::Dim),
                 _ => ("✓", Role::Good),
             };
             let before = self

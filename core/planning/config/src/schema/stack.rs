@@ -40,7 +40,7 @@ pub struct Stack {
     /// that cannot be powered off. Requires `[dns]` and enables its `start-fence`.
     #[serde(default)]
     pub lease: Option<Lease>,
-    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does without `--wait`.
+    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does unless it waits.
     /// Set this if the workloads become ready only after such a hook.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub early_post_hooks: bool,
@@ -111,7 +111,7 @@ pub struct Component {
     /// manifest does.
     #[serde(default)]
     pub namespace: Option<String>,
-    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does without `--wait`.
+    /// Run post-install and post-upgrade hooks together with the workloads, as Helm does unless it waits.
     /// Set this if the workloads become ready only after such a hook.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub early_post_hooks: bool,

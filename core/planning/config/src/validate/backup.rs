@@ -7,15 +7,14 @@ use crate::{path, schema::Config};
 
 pub(super) fn check(config: &Config, collector: &mut Collector) {
     let Some(backup) = &config.backup else { return };
+    if config.stack.is_none() {
+        let error = Diagnostic::error(codes::MISSING_KEY, "[backup] needs a [stack]");
+        collector.at_key(path::from_keys(&["backup"]), error.with_help("add one, or remove [backup]"));
+        return;
+    }
     let password = backup.password_secret().and_then(|name| config.secrets.get(name));
     let reference = "define it under [secrets], and write `${secret:NAME}`";
     let problems = [
-        (
-            "url",
-            config.stack.is_none(),
-            "has no [stack] with volumes to back up",
-            "add one, or remove [backup]",
-        ),
         (
             "url",
             !["https://", "http://", "${"].iter().any(|start| backup.url.starts_with(start)),

@@ -83,6 +83,8 @@ pub struct StepResult {
     pub step: RehearsalStep,
     /// Whether a real move would have passed it.
     pub holds: bool,
+    /// Whether it could not be checked, because the standby has no data.
+    pub is_skipped: bool,
     /// What was found.
     pub detail: String,
     /// How long it took.
@@ -139,10 +141,10 @@ async fn run_steps(session: &Session, lock: &dyn Lock, to: &str) -> Result<Rehea
         let began = Instant::now();
         let phase = format!("rehearsal: {}", step.name());
         env.progress.report(Event::PhaseStarted { phase: phase.clone(), total: None });
+        let is_skipped = has_volumes
+            && matches!(step, RehearsalStep::Ready | RehearsalStep::Pages | RehearsalStep::Checks);
         let found = match step {
-            RehearsalStep::Ready | RehearsalStep::Pages | RehearsalStep::Checks if has_volumes => {
-                Ok(format!("not checked: {LACKS_DATA}"))
-            }
+            _ if is_skipped => Ok(format!("not checked: {LACKS_DATA}")),
             RehearsalStep::Restore => steps::restore(env, &state, lock, &from, to).await,
             RehearsalStep::Start => steps::start_workloads(env, &state, to).await,
             RehearsalStep::Ready => steps::ready(env, &state, to).await,
@@ -159,7 +161,7 @@ async fn run_steps(session: &Session, lock: &dyn Lock, to: &str) -> Result<Rehea
         env.progress.report(Event::PhaseFinished { phase, took: began.elapsed() });
         let holds = found.is_ok();
         let detail = found.unwrap_or_else(|problem| problem);
-        steps.push(StepResult { step, holds, detail, seconds: began.elapsed().as_secs_f64() });
+        steps.push(StepResult { step, holds, is_skipped, detail, seconds: began.elapsed().as_secs_f64() });
         if step == RehearsalStep::Checks && steps.iter().all(|result| result.holds) {
             recovery_seconds = Some(started.elapsed().as_secs_f64());
         }

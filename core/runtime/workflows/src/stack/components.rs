@@ -235,9 +235,12 @@ mod tests {
     }
 
     #[test]
-    fn object_in_two_sources_is_rejected() {
+    fn object_in_two_sources_is_rejected_unless_identical() {
         let one = || ordered(true, &["config"], None, &[("config", "a")]);
-        let errors = one().merge(vec![one()]).err().unwrap();
+        assert_eq!(one().merge(vec![one()]).ok().unwrap().objects.len(), 1);
+        let mut other = one();
+        other.objects[0].object["data"] = json!({ "key": "value" });
+        let errors = one().merge(vec![other]).err().unwrap();
         assert_eq!(errors[0].code, "HNY0634");
     }
 }

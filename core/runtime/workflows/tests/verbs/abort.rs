@@ -136,7 +136,8 @@ async fn abort_fails_if_lost_node_may_still_run_worker() {
 
 /// Returns a shop in which each instance has a claim bound to its own volume.
 fn with_data() -> Shop {
-    let shop = Shop::new(1);
+    let mut shop = Shop::new(1);
+    shop.config.diagnostics.acknowledge.push("HNY0828".to_owned());
     for instance in ["north", "south"] {
         shop.cluster(instance).set_termination_delay(3);
         let mut claim = json!({

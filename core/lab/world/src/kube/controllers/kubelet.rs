@@ -73,11 +73,19 @@ fn stop_orphaned_containers(state: &mut State) -> bool {
 }
 
 fn schedule(state: &mut State, key: &Key, pod: &Value) {
+    // The node of each `local` volume.
+    let mut homes = Vec::new();
     for volume in pod["spec"]["volumes"].as_array().into_iter().flatten() {
         let Some(claim) = volume["persistentVolumeClaim"]["claimName"].as_str() else { continue };
-        if state.get("", "persistentvolumeclaims", &key.namespace, claim).is_none() {
+        let Some(found) = state.get("", "persistentvolumeclaims", &key.namespace, claim) else {
             return unschedulable(state, key, pod, &format!("persistentvolumeclaim \"{claim}\" not found"));
-        }
+        };
+        let bound = found["spec"]["volumeName"]
+            .as_str()
+            .and_then(|name| state.get("", "persistentvolumes", "", name));
+        let local = bound.filter(|volume| volume["spec"]["local"].is_object());
+        let node = "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/0";
+        homes.extend(local.and_then(|volume| volume.pointer(node)).cloned());
     }
     let selector = pod["spec"]["nodeSelector"].clone();
     let avoided = avoided(state, key, pod);
@@ -87,6 +95,7 @@ fn schedule(state: &mut State, key: &Key, pod: &Value) {
         total += 1;
         let has = |label: &str, value: &Value| node["metadata"]["labels"][label] == *value;
         let fits = selector.as_object().into_iter().flatten().all(|(label, value)| has(label, value))
+            && homes.iter().all(|home| *home == node_key.name)
             && !avoided.iter().any(|(label, value)| has(label, value));
         let up =
             state.nodes.get(&node_key.name) == Some(&NodeState::Up) && node["spec"]["unschedulable"] != true;

@@ -87,7 +87,7 @@ impl<'a> Movers<'a> {
         let saved =
             saved.ok_or_else(|| self.failed(&describe(volume, task), "its Job reported no snapshot"))?;
         if saved.has("complete") {
-            age::record(self.env, self.instance, volume).await?;
+            age::record(self.env, self.instance, &age::schedule(volume)).await?;
         }
         Ok(saved)
     }
@@ -138,7 +138,11 @@ impl<'a> Movers<'a> {
             etcd::Task::Download(..) => ("download the etcd snapshot", ETCD_TIMEOUT),
         };
         let job = etcd::job(backup, self.instance, task, timeout.as_secs());
-        self.with_timeout(timeout).run_job(&job, what).await
+        let reported = self.with_timeout(timeout).run_job(&job, what).await?;
+        if matches!(task, etcd::Task::Upload(_)) {
+            age::record(self.env, self.instance, &age::etcd_schedule()).await?;
+        }
+        Ok(reported)
     }
 
     /// Runs a suspended Job, replacing one that an earlier run left. Deletes it afterwards, also after a failure or

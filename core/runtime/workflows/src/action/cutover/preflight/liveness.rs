@@ -86,7 +86,7 @@ pub(crate) async fn check_still_down(env: &Env, from: &str, to: &str) -> Result<
 }
 
 fn source_reachable_error(from: &str, to: &str) -> FlowError {
-    let help = format!("run `honey cutover --to {to}` to move without downtime");
+    let help = format!("run `honey cutover --to {to}` to move without losing data");
     failover_error(format!("`{from}` is reachable, so no failover is needed"), help)
 }
 

@@ -91,7 +91,7 @@ impl Volumes {
         }
         if !may_stay.is_empty() {
             let text = format!("data in volumes stays on `{from}`: {}", may_stay.join(", "));
-            let help = "to move the volumes of the stack, add [backup] to the configuration";
+            let help = "a volume moves if [backup] is configured and it is not under `disposable-volumes` in [stack]";
             score
                 .warnings
                 .push(Diagnostic::warning(codes::VOLUMES_NOT_MOVED, text).with_help(help).at("stack"));
